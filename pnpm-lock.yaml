@@ -329,8 +329,39 @@ importers:
         specifier: workspace:^
         version: link:../worker
 
+  packages/calls:
+    dependencies:
+      '@acme/mpi':
+        specifier: workspace:^
+        version: link:../mpi
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
+      '@acme/runs':
+        specifier: workspace:^
+        version: link:../runs
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      '@acme/serialize':
+        specifier: workspace:^
+        version: link:../serialize
+      tinyglobby:
+        specifier: 'catalog:'
+        version: 0.2.17
+    optionalDependencies:
+      koffi:
+        specifier: 'catalog:'
+        version: 3.3.6
+
   packages/client:
     dependencies:
+      '@acme/calls':
+        specifier: workspace:^
+        version: link:../calls
       '@acme/cluster':
         specifier: workspace:^
         version: link:../cluster
@@ -367,29 +398,16 @@ importers:
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
-      csv-parse:
-        specifier: 'catalog:'
-        version: 7.0.3
-      fflate:
-        specifier: 'catalog:'
-        version: 0.8.4
+      '@acme/tables':
+        specifier: workspace:^
+        version: link:../tables
       picomatch:
         specifier: 'catalog:'
         version: 4.0.7
-      saxen:
-        specifier: 'catalog:'
-        version: 11.2.0
-      tinyglobby:
-        specifier: 'catalog:'
-        version: 0.2.17
     devDependencies:
       '@types/picomatch':
         specifier: 'catalog:'
         version: 4.0.3
-    optionalDependencies:
-      koffi:
-        specifier: 'catalog:'
-        version: 3.3.6
 
   packages/cluster:
     dependencies:
@@ -693,6 +711,30 @@ importers:
       tsx:
         specifier: 'catalog:'
         version: 4.23.16
+
+  packages/tables:
+    dependencies:
+      '@acme/config':
+        specifier: workspace:^
+        version: link:../config
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/runs':
+        specifier: workspace:^
+        version: link:../runs
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      csv-parse:
+        specifier: 'catalog:'
+        version: 7.0.3
+      fflate:
+        specifier: 'catalog:'
+        version: 0.8.4
+      saxen:
+        specifier: 'catalog:'
+        version: 11.2.0
 
   packages/worker:
     dependencies:

@@ -71,7 +71,7 @@ const long = [
 const longUnits = [
   "packages/acme/src/results-rows.test.ts",
   "packages/client/src/command/run-command.test.ts",
-  "packages/client/src/parallel-map/calls/result-files.test.ts",
+  "packages/client/src/parallel-map/session/result-files.test.ts",
   "packages/client/src/parallel-map/session/{consolidate,folder-truth}.test.ts",
   "packages/comm/src/{slow-handshake,slow-link,transports}.test.ts",
   "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",

@@ -90,10 +90,10 @@ function addLaunchers(files) {
 /** Whose functions ship by reference: executors import these files and nothing else of theirs. */
 const shipped = {
   backend: ["src/call-model.ts"],
-  client: [
-    "src/parallel-map/calls/write-results.ts",
-    "src/parallel-map/calls/make-calls.ts",
-    "src/parallel-map/calls/hash-file.ts",
+  calls: [
+    "src/map/write-results.ts",
+    "src/map/make-calls.ts",
+    "src/map/hash-file.ts",
     "src/command/run-command.ts",
     "src/python/run-python.ts",
   ],

@@ -3,15 +3,18 @@
 
 /** In the order of the page. The first pattern that matches `package/path below src` counts. */
 const topics: readonly (readonly [title: string, files: RegExp])[] = [
-  ["Parallel maps", /^client\/(parallel-map\/(?!status|detached)|provide-options)/],
+  [
+    "Parallel maps",
+    /^client\/(parallel-map\/(?!status|detached|control|results-page)|provide-options)/,
+  ],
   [
     "Run folders and results",
-    /^(client\/(parallel-map\/status\/(describe-run|upkeep)|table\/)|(runs|hdf5)\/)/,
+    /^(client\/parallel-map\/(status\/describe-run|control\/upkeep)|(runs|hdf5|tables)\/)/,
   ],
-  ["Detached runs", /^client\/parallel-map\/(detached|status)\//],
-  ["External programs", /^client\/command\//],
+  ["Detached runs", /^client\/parallel-map\/(detached|status|control|results-page)\//],
+  ["External programs", /^(client|calls)\/command\//],
   ["Python functions and values", /^(client\/python|python)\//],
-  ["Inside a task", /^client\/(task-context|in-task)/],
+  ["Inside a task", /^(calls\/task-context|client\/in-task)/],
   [
     "Client and futures",
     /^(client\/(client|future|gather|wait|scatter|target|task-options|inspection|core|shell)|comm|runtime)/,

@@ -9,8 +9,11 @@ import { matches } from "./product-source.js";
 
 /** In the order of the page; the first pattern that matches the path below `packages` counts. */
 const areas: readonly (readonly [title: string, files: RegExp])[] = [
-  ["Maps and run folders", /^(runs\/|client\/src\/(parallel-map|table)\/)/],
-  ["External programs", /^client\/src\/command\//],
+  [
+    "Maps and run folders",
+    /^(runs\/|tables\/|calls\/src\/(map|errors)|client\/src\/parallel-map\/)/,
+  ],
+  ["External programs", /^(client|calls)\/src\/command\//],
   ["Clients and tasks", /^client\//],
   ["Sending functions to workers", /^serialize\//],
   ["Python", /^python\//],

@@ -35,6 +35,9 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   mpi: ["protocol", "config", "comm", "serialize", "credentials", "scheduler", "worker", "cluster"],
   // Run folders. Knows no cluster, and no function but as stored bytes.
   runs: [...foundations, "serialize", "credentials", "python"],
+  // Runs inside tasks, so it loads no client.
+  calls: ["protocol", "serialize", "python", "runs", "mpi"],
+  tables: ["protocol", "config", "runs"],
   // Starts schedulers and workers only through `cluster`, which loads them lazily. Of the dashboard it
   // reads only the page of a run's report.
   client: [
@@ -44,6 +47,8 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
     "credentials",
     "python",
     "runs",
+    "calls",
+    "tables",
     "cluster",
     "mpi",
     "dashboard",
@@ -123,6 +128,7 @@ export function findDirectionOffences(packages: readonly Package[]): string[] {
 
 /** The folders of a topic, such that each imports only from those before it. */
 export const folderOrders: Readonly<Record<string, readonly string[]>> = {
+  "packages/calls/src": ["command", "python", "map"],
   "packages/runs/src": [
     "core",
     "files",
@@ -138,11 +144,12 @@ export const folderOrders: Readonly<Record<string, readonly string[]>> = {
     "errors",
     "core",
     "inputs",
-    "calls",
     "options",
     "report",
     "rerun",
     "status",
+    "results-page",
+    "control",
     "session",
     "dispatch",
     "run",

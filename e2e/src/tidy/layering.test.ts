@@ -47,7 +47,11 @@ it("stats, lists and deletes the files of runs only through @acme/runtime/files"
   // It has to fail where the folder is gone.
   const exception = "packages/runs/src/records/owner-files.ts";
   const call = /(?<![.\w])(?:l?stat|readdir|opendir|rm|rmdir|unlink)(?:Sync)?\(/;
-  const offences = ["packages/runs/src", "packages/client/src/parallel-map"]
+  const offences = [
+    "packages/runs/src",
+    "packages/calls/src/map",
+    "packages/client/src/parallel-map",
+  ]
     .flatMap((folder) => listPaths(folder).map((path) => readSource(path)))
     .filter(({ path, text, isTest }) => !isTest && path !== exception && call.test(text))
     .map(({ path }) => path);

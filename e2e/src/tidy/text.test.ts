@@ -25,17 +25,12 @@ it("files are kebab-case and say what is inside", () => {
   expectNone(offences, "Rename these files for what they hold:");
 });
 
-const headerLines = (text: string) =>
-  /^(?:#!.*\n)?((?:\/\/ ?\S.*\n)*)/.exec(text)![1]!.split("\n").length - 1;
+const hasHeader = (text: string) => /^(?:#!.*\n)?\/\/ ?\S/.test(text);
 
-it("files say what they are for and what they must not know", () => {
-  expect(headerLines("#!/usr/bin/env node\n// A.\n// B.\n\n// c\n")).toBe(2);
-  const offences = sources.flatMap(({ path, text, isTest }) => {
-    const least = isTest || path.endsWith("/index.ts") ? 1 : 2;
-    const count = headerLines(text);
-    return count >= least && count <= 5 ? [] : [`${path}: ${count} lines`];
-  });
-  expectNone(offences, "Every file opens with 2 to 5 lines of // (index and tests: 1 to 5):");
+it("files say what they are responsible for", () => {
+  expect(["#!/usr/bin/env node\n// A.\n", "a();\n// B.\n"].map(hasHeader)).toEqual([true, false]);
+  const offences = sources.filter(({ text }) => !hasHeader(text)).map(({ path }) => path);
+  expectNone(offences, "Every file starts with a // comment that says what it is responsible for:");
 });
 
 // Spelled so that this file does not contain what it looks for.

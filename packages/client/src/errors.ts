@@ -94,41 +94,6 @@ export class WaitTimeoutError extends AcmeError {
   }
 }
 
-/** Thrown when a call exceeds its `timeLimitMs`. */
-export class CallTimeoutError extends AcmeError {
-  readonly code = "CALL_TIMEOUT";
-  /** The time limit that was exceeded, in milliseconds. */
-  readonly timeLimitMs: number;
-
-  constructor(timeLimitMs: number) {
-    super(
-      (spell) =>
-        `the call took longer than its time limit of ${timeLimitMs} ms: raise ${spell("timeLimitMs")}, ` +
-        "or check whether it hangs",
-    );
-    this.timeLimitMs = timeLimitMs;
-  }
-}
-
-/** A signal to the whole job may have cut a call short; a map runs it again, a few times. */
-export class CallInterruptedError extends AcmeError {
-  readonly code = "CALL_INTERRUPTED";
-  readonly signal: string;
-  /** Address of the worker. */
-  readonly worker: string;
-  readonly ranMs: number;
-
-  constructor(signal: string, worker = "", ranMs = 0) {
-    super(
-      `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
-        "time limit: if the call takes longer than a job may run, ask for a longer walltime",
-    );
-    this.signal = signal;
-    this.worker = worker;
-    this.ranMs = ranMs;
-  }
-}
-
 /** Thrown when a submission would exceed `maxPending` unfinished calls. Nothing is submitted. */
 export class TooManyPendingError extends AcmeError {
   readonly code = "TOO_MANY_PENDING";

@@ -1,5 +1,7 @@
 // Public API of this package; nothing else is reachable from outside. Importing it loads no code of
 // schedulers or workers.
+
+export { CallTimeoutError } from "@acme/calls";
 export {
   LocalCluster,
   type LocalClusterOptions,
@@ -28,6 +30,13 @@ export {
   registerClass,
   task,
 } from "@acme/serialize";
+export {
+  type ReadTableOptions,
+  readTable,
+  readTableForPython,
+  TableError,
+  type TableRow,
+} from "@acme/tables";
 export { askUser, hasTerminal, type Question } from "./ask-user.js";
 export { Client } from "./client.js";
 export type { ComputeOptions, MapOptions, SubmitOptions } from "./client-options.js";
@@ -75,7 +84,6 @@ export {
 } from "./delayed.js";
 export {
   ArgumentError,
-  CallTimeoutError,
   CancelledError,
   ClientClosedError,
   FutureUseError,
@@ -233,6 +241,7 @@ export {
   workingFolderOf,
   writeReport,
 } from "./parallel-map/index.js";
+export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
@@ -250,14 +259,6 @@ export {
 } from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
-export {
-  type ReadTableOptions,
-  readTable,
-  readTableForPython,
-  type TableRow,
-} from "./table/read-table.js";
-export { TableError } from "./table/table-cells.js";
-export { namesColumn, usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 

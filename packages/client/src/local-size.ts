@@ -6,7 +6,7 @@ import type { LocalClusterOptions } from "@acme/cluster";
 import { machineMemoryBytes } from "@acme/runtime";
 import { counted, formatBytes } from "@acme/runtime/text";
 import { NoClusterError } from "./errors.js";
-import { mapLimits } from "./limits.js";
+import { optionLimits } from "./parallel-map/options/limits.js";
 import type { ProvideOptions } from "./provide-options.js";
 
 export interface Machine {
@@ -75,7 +75,7 @@ function wholeMachine({ workers, needs }: ProvideOptions, machine: Machine): Loc
     memoryLimit: machine.memoryBytes,
     gpus: needs?.gpus ? [[...machine.gpus]] : undefined,
     resources: {
-      [localResources.memory]: machine.memoryBytes - mapLimits.workerBytes,
+      [localResources.memory]: machine.memoryBytes - optionLimits.workerBytes,
       [localResources.calls]: workers ?? slots,
     },
   };

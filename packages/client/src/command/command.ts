@@ -1,23 +1,25 @@
 // A program as a function that can be mapped: what to call, with which words, and what comes back.
 // Only describes; it runs where tasks run.
 import { basename } from "node:path";
-import { checkOptions } from "@acme/protocol";
-import { ArgumentError } from "../errors.js";
-import { packCalls } from "../graph/pack.js";
-import { registerPacker } from "../graph/packers.js";
-import type { All } from "../known-options.js";
-import { programLimits } from "./command-errors.js";
-import { type DeclaredFilesOptions, readDeclared } from "./declared-files.js";
-import { refuseProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
 import {
   type CommandOutput,
   type CommandSpec,
   type CommandValues,
   commandOutputs,
-} from "./program-result.js";
-import { runCommand } from "./run-command.js";
-import { inputsNeeded, readTemplate } from "./template.js";
-import { textOf } from "./value-text.js";
+  type DeclaredFilesOptions,
+  inputsNeeded,
+  programLimits,
+  readDeclared,
+  readTemplate,
+  runCommand,
+  textOf,
+} from "@acme/calls";
+import { checkOptions } from "@acme/protocol";
+import { ArgumentError } from "../errors.js";
+import { packCalls } from "../graph/pack.js";
+import { registerPacker } from "../graph/packers.js";
+import type { All } from "../known-options.js";
+import { refuseProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
 
 /** Options of {@link command}. Placeholders in braces are substituted as in the arguments. */
 export interface CommandOptions<O extends CommandOutput = CommandOutput>

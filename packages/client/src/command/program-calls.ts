@@ -1,12 +1,18 @@
 // What can be seen of a program's calls before any of them is made: places that nothing fills, and
 // one log for several calls, whose words would be mixed, or lost between machines.
 
+import {
+  type CallFacts,
+  CommandInputError,
+  type CommandSpec,
+  fillText,
+  fillWords,
+  type Template,
+  templateText,
+} from "@acme/calls";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { MapCalls } from "../graph/packers.js";
-import { CommandInputError } from "./command-errors.js";
-import type { CommandSpec } from "./program-result.js";
-import { type CallFacts, fillText, fillWords, type Template, templateText } from "./template.js";
 
 export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec): Template[] => [
   program,

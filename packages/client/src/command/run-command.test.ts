@@ -4,11 +4,10 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
+import { type CommandOutput, guardProgram, isGroupThere } from "@acme/calls";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { packerOf } from "../graph/packers.js";
 import { type CommandOptions, command, commandNotes } from "./command.js";
-import { guardProgram, isGroupThere } from "./process-group.js";
-import type { CommandOutput } from "./program-result.js";
 
 function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "command-"));

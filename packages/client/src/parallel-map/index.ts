@@ -1,5 +1,6 @@
 // What users of maps get; handed on by the package's own index.
 
+export { getTaskContext, ScriptEditedError, type TaskContext } from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";
 export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
 export {
@@ -32,8 +33,8 @@ export {
   verify,
   type WhichRun,
 } from "@acme/runs";
-export { mapLimits } from "../limits.js";
-export { getTaskContext, type TaskContext } from "../task-context.js";
+export { cancelRun, waitForRun } from "./control/end-run.js";
+export { consolidate, tidy, updateContainer } from "./control/upkeep.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
@@ -50,12 +51,12 @@ export {
   type MapFailure,
   OtherUsersRunError,
   RunDetachedError,
-  ScriptEditedError,
 } from "./errors/map-errors.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./inputs/argument-types.js";
 export type { CallValues } from "./inputs/call-requests.js";
 export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./inputs/markers.js";
 export { linspace, range } from "./inputs/ranges.js";
+export { mapLimits } from "./limits.js";
 export type {
   CallDone,
   CallFailed,
@@ -76,6 +77,7 @@ export type { MapReport } from "./report/run-report.js";
 export type { UpdatePlan } from "./rerun/plan-report.js";
 export { type WhichMap, workingFolderOf } from "./rerun/restore-run.js";
 export { storedShellRun } from "./rerun/shell-run.js";
+export { type WriteReportOptions, writeReport } from "./results-page/write-report.js";
 export { debugCall } from "./run/debug-call.js";
 export { MapRun } from "./run/map-run.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
@@ -83,12 +85,9 @@ export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.
 export { storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
 export { type CallOutcome, readCallLog } from "./status/call-log.js";
 export { describeRun, type RunDescription } from "./status/describe-run.js";
-export { cancelRun, waitForRun } from "./status/end-run.js";
 export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
 export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export type { RunWait } from "./status/outlook.js";
 export { PythonReader } from "./status/python-reader.js";
-export { type WriteReportOptions, writeReport } from "./status/results-page/write-report.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
-export { consolidate, tidy, updateContainer } from "./status/upkeep.js";

@@ -3,11 +3,11 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
+import { pythonProcessLimits } from "@acme/calls";
 import type { PickledFunction, PickledMap } from "@acme/protocol";
 import { PythonError, pythonArguments } from "@acme/python";
 import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
-import { pythonProcessLimits } from "../limits.js";
 import { placedFunction } from "./package-place.js";
 import type { PythonFacts } from "./python-facts.js";
 import { modulesOf, placeOf } from "./python-function.js";

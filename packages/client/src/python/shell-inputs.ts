@@ -1,10 +1,11 @@
 // How the inputs of `acme map` reach a Python function: the markers that `keywords.py` reads, and the
 // check, before any worker starts, that the function takes those names. Calls are not made here.
+
+import { pythonProcessLimits } from "@acme/calls";
 import { standardError } from "@acme/runtime";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
-import { pythonProcessLimits } from "../limits.js";
 import { type CallsAnswer, type CallsQuestion, findInterpreter } from "./interpreter.js";
 import type { PythonFacts } from "./python-facts.js";
 import type { PythonFunction } from "./python-function.js";

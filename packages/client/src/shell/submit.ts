@@ -1,9 +1,10 @@
 // From calls to a submission: packs them, names them, and puts them in line for the next graph
 // update. What cannot be packed fails its submission, never the process.
 
+import { CallTimeoutError } from "@acme/calls";
 import type { TaskKey } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
-import { CallTimeoutError, TooManyPendingError } from "../errors.js";
+import { TooManyPendingError } from "../errors.js";
 import { Loans } from "../future.js";
 import { contentKeys } from "../graph/call-keys.js";
 import type { PackContext } from "../graph/pack.js";

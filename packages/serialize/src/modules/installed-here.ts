@@ -24,14 +24,33 @@ export function urlHere(url: string): string {
   return here;
 }
 
-/** Where a function from a bundle of ours is now: each release names the parts of its bundles anew. */
+/**
+ * Finds the module that now defines a function which was stored as part of one of our bundles. Each release
+ * names the parts of its bundles differently, and may have moved the function into a dependency of its package.
+ *
+ * @param from - URL of the module from which our packages are resolved
+ */
 export function ourModuleDefining(url: string, name = "", from = url): string | undefined {
-  const manifest = `${/.*\/(@acme\/[^/]+)\/dist\/bundle\//.exec(url)?.[1]}/package.json`;
-  const folder = orElse(() => join(createRequire(from).resolve(manifest), "../dist/bundle"), "");
+  const packageName = /.*\/(@acme\/[^/]+)\/dist\/bundle\//.exec(url)?.[1];
+  const manifest = packageName && manifestOf(packageName, from);
+  if (!manifest) return undefined;
+  const dependencies = Object.keys(require(manifest).dependencies ?? {})
+    .filter((each) => each.startsWith("@acme/"))
+    .flatMap((each) => manifestOf(each, manifest) ?? []);
   const defines = new RegExp(`^(async )?(function\\*?|var) ${name}\\b[^]*^  ${name},?$`, "m");
-  const files = folder === "" ? [] : readdirSync(folder).map((file) => join(folder, file));
-  const file = files.find((path) => defines.test(readFileSync(path, "utf8")));
+  const file = [manifest, ...dependencies]
+    .flatMap(bundleFiles)
+    .find((path) => defines.test(readFileSync(path, "utf8")));
   return file && pathToFileURL(file).href;
+}
+
+function manifestOf(packageName: string, from: string): string | undefined {
+  return orElse(() => createRequire(from).resolve(`${packageName}/package.json`), undefined);
+}
+
+function bundleFiles(manifest: string): string[] {
+  const folder = join(manifest, "../dist/bundle");
+  return orElse(() => readdirSync(folder), []).map((file) => join(folder, file));
 }
 
 function placesOf(path: string): string[] {

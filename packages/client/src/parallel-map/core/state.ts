@@ -1,7 +1,7 @@
 // The state of one map while it runs, all that can change it, and all that a step may want done.
 // Plain data: nothing is kept of a call that has ended, and what a payload is, nobody here knows.
 import type { Death } from "@acme/protocol";
-import { mapCoreLimits } from "../../limits.js";
+import { mapCoreLimits } from "./limits.js";
 
 /** Number of one task; a task makes one call or several. */
 export type TaskId = number;

@@ -1,6 +1,6 @@
 // The core of a map, event by event: the window, retries, chunks, and how it ends.
 import { expect, test } from "vitest";
-import { mapCoreLimits } from "../../limits.js";
+import { mapCoreLimits } from "./limits.js";
 import {
   type CallEnd,
   type Fault,

@@ -1,7 +1,7 @@
 // Decides what a map does next: which calls go, how many in a task, what follows when tasks end. It
 // must not know functions, values, files or clusters.
 import { assertNever } from "@acme/protocol";
-import { mapCoreLimits } from "../../limits.js";
+import { mapCoreLimits } from "./limits.js";
 import {
   backoffAfter,
   type CallBatch,

@@ -3,19 +3,19 @@
 
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
+import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
 import { isAcmeError } from "@acme/protocol";
 import { isOwned, type Ownership, recordLimits } from "@acme/runs";
 import { forgetTypedFolder } from "@acme/runtime";
 import { timeLimitWarning } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
-import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
+import { dueEnd, endRun } from "../control/end-run.js";
+import { FolderHandle } from "../control/folder-handle.js";
+import { detachLimits } from "../core/detach-limits.js";
 import { takeInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-facts.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
-import { dueEnd, endRun } from "../status/end-run.js";
-import { FolderHandle } from "../status/folder-handle.js";
 import {
   type CoordinatorState,
   dashboardPath,

@@ -5,11 +5,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { constants, hostname } from "node:os";
 import { join } from "node:path";
+import { begunCallsFolder, begunCallsVariable } from "@acme/calls/begun-calls";
 import { heartbeatOf } from "@acme/runs/heartbeat";
 import { isGone } from "@acme/runtime/files";
 import { timeLimitWarning } from "@acme/runtime/values";
-import { detachLimits } from "../../limits.js";
-import { begunCallsFolder, begunCallsVariable } from "../calls/begun-calls.js";
+import { detachLimits } from "../core/detach-limits.js";
 import {
   coordinatorProgram,
   isMissing,

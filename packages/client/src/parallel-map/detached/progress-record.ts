@@ -1,7 +1,7 @@
 // Keeps `progress.json` in the private folder up to date while a process coordinates: how many calls have
 // ended, and which jobs the clusters need. The background process and `acme results` read it.
 import type { JobDemand } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
+import { detachLimits } from "../core/detach-limits.js";
 import {
   progressOf,
   progressPath,

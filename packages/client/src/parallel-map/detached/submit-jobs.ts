@@ -4,7 +4,7 @@ import { formatBytes } from "@acme/runtime/text";
 import { provideCluster } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { JobDemand, RunJob, RunJobs } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
+import { detachLimits } from "../core/detach-limits.js";
 import type { JobGroup } from "../dispatch/job-groups.js";
 import { progressPath, type Request, type RunProgress, writeJson } from "../status/records.js";
 import { launcherOf, submittingKeeper } from "./keepers.js";

@@ -13,6 +13,7 @@ import { providerFor, startLocalCluster } from "../../cluster-provider.js";
 import { commandNotes } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
 import type { RunJob } from "../../kept-cluster.js";
+import { removePrivateFiles } from "../control/end-run.js";
 import { jobGroups } from "../dispatch/job-groups.js";
 import { interpreterOf } from "../dispatch/python-route.js";
 import { RunDetachedError } from "../errors/map-errors.js";
@@ -26,7 +27,6 @@ import {
 import { existingText, howToFollow, inputsText, storedFunctionText } from "../report/advice.js";
 import { runsAsStored } from "../rerun/stored-code.js";
 import { RunFolder } from "../session/run-folder.js";
-import { removePrivateFiles } from "../status/end-run.js";
 import {
   coordinatorProgram,
   logOf,

@@ -7,9 +7,9 @@ import { inspect } from "node:util";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
-import { dueEnd, endRun, removePrivateFiles } from "../status/end-run.js";
-import { FolderHandle } from "../status/folder-handle.js";
+import { dueEnd, endRun, removePrivateFiles } from "../control/end-run.js";
+import { FolderHandle } from "../control/folder-handle.js";
+import { detachLimits } from "../core/detach-limits.js";
 import {
   coordinatorProgram,
   isMissing,

@@ -3,13 +3,13 @@
 import { internalKey } from "@acme/protocol";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";
-import { mapLimits } from "../../limits.js";
 import { localResources } from "../../local-size.js";
 import type { TaskOptions } from "../../task-options.js";
 import { requestAt } from "../inputs/call-requests.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import type { MapPlan } from "../options/compute-options.js";
 import type { DoneCalls } from "./job-groups.js";
+import { dispatchLimits } from "./limits.js";
 import type { MapTask } from "./map-cluster.js";
 import { neededBy } from "./size-classes.js";
 
@@ -99,7 +99,7 @@ export async function placeCalls(
 async function firstShapes({ client, task, signal, onWaiting }: Placing): Promise<WorkerShape[]> {
   // Without a task, a cluster that grows with its work would never start a worker.
   const probe = client.submit(() => null, [], { key: internalKey(`probe-${task.prefix}`) });
-  const late = setTimeout(onWaiting, mapLimits.noWorkersMs);
+  const late = setTimeout(onWaiting, dispatchLimits.noWorkersMs);
   try {
     await client.waitForWorkers(1, { signal });
     return await shapesOf(client);

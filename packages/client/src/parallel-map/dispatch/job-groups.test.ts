@@ -1,10 +1,11 @@
 // Which clusters a map starts for calls of different sizes, and how they share its workers.
 import { expect, it } from "vitest";
-import { mapLimits } from "../../limits.js";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { repeatInputs } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
+import { optionLimits } from "../options/limits.js";
 import { jobGroups } from "./job-groups.js";
+import { dispatchLimits } from "./limits.js";
 import { neededBy, nextLimits, shareWorkers, sizeClasses } from "./size-classes.js";
 
 function fit() {}
@@ -16,7 +17,7 @@ function planOf(gigabytes: readonly number[], options: MapPlan["options"] = {}):
 
 const summary = (groups: ReturnType<typeof jobGroups>) =>
   groups.map(({ suffix, wish: { needs, workers, calls } }) => {
-    return [suffix, ((needs?.memoryBytes ?? 0) - mapLimits.workerBytes) / 1e9, workers, calls];
+    return [suffix, ((needs?.memoryBytes ?? 0) - optionLimits.workerBytes) / 1e9, workers, calls];
   });
 
 it("has one group, named after the function, for calls of one size", () => {
@@ -58,7 +59,7 @@ it("sorts many sizes into a few that cover their calls, and gives GPUs only to c
     gpusPerCall: column((index) => index % 3),
   } satisfies CallRequests;
   const classes = sizeClasses(requests, 500);
-  expect(classes).toHaveLength(mapLimits.jobSizes);
+  expect(classes).toHaveLength(dispatchLimits.jobSizes);
   expect(new Set(classes.flatMap(({ indexes }) => indexes)).size).toBe(500);
   for (const { request, indexes } of classes) {
     for (const name of ["memPerCall", "cpusPerCall", "gpusPerCall"] as const) {

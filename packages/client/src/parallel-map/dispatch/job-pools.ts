@@ -1,17 +1,18 @@
 // The clusters of a map that has started its own batch jobs, one for each size of job: starts them, sends each
 // call to its own, and moves the map's workers between them. Why calls were killed is not known here.
+
+import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
 import { getOrInsert, groupBy } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";
-import { mapLimits } from "../../limits.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import type { BatchJobs } from "../../target.js";
-import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
 import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
+import { dispatchLimits } from "./limits.js";
 import { startOwn } from "./map-client.js";
 import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
@@ -57,7 +58,7 @@ export class JobPools {
   readonly #entries = new Map<string, Entry>();
   #starting = 0;
   readonly #over = new AbortController();
-  readonly #timer = setInterval(() => this.#shareWorkers(), mapLimits.shareWorkersMs).unref();
+  readonly #timer = setInterval(() => this.#shareWorkers(), dispatchLimits.shareWorkersMs).unref();
 
   /** @param client - of the cluster of the first group */
   constructor(client: Client, parts: PoolParts, listener: SenderListener) {
@@ -192,7 +193,7 @@ export class JobPools {
   /** Without a limit on the total, a group may grow to what it has asked for, however few jobs it has adopted. */
   #bound(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
     const isLimited = this.#parts.plan.options.nWorkers !== undefined;
-    const maximum = isLimited ? limit : size && mapLimits.largerJobs;
+    const maximum = isLimited ? limit : size && dispatchLimits.largerJobs;
     jobs.releaseIdle({ minimum: 0, ...(maximum !== undefined && { maximum }) });
   }
 

@@ -3,22 +3,21 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
+import { type CallInterruptedError, isOutOfMemory } from "@acme/calls";
 import { parseBytes } from "@acme/config";
 import { interruptionsTopic, type WireMap } from "@acme/protocol";
-import type { Wording } from "@acme/runtime/text";
-import { formatWalltime, sizeText } from "@acme/runtime/text";
+import { formatWalltime, sizeText, type Wording } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
-import type { CallInterruptedError } from "../../errors.js";
-import { mapLimits } from "../../limits.js";
 import type { BatchJobs, JobTime } from "../../target.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
-import { CallKilledError, errorCodeOf, isOutOfMemory } from "../errors/map-errors.js";
+import { CallKilledError, errorCodeOf } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { type MapPlan, mapRules } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { readJson, writeJson } from "../status/records.js";
 import type { DoneCalls } from "./job-groups.js";
 import { JobPools, nameOf, type Pool } from "./job-pools.js";
+import { dispatchLimits } from "./limits.js";
 import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
 import { faultOf, keyOf } from "./task-sender.js";
 import { fateOf, isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
@@ -182,7 +181,7 @@ export class JobSender implements CallSender {
   /** A coordinator usually has the walltime of its workers, and so ends just before they do. */
   async #watchJobEnds(path: string): Promise<void> {
     while (true) {
-      await sleep(mapLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
+      await sleep(dispatchLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
       for (const pool of this.#pools.started) void this.#noteLastCalls(pool, path).catch(noop);
       const nowMs = Date.now();
       const due = [...this.#batches.values()].filter((batch) => {
@@ -200,7 +199,10 @@ export class JobSender implements CallSender {
       const cut = this.#cuts[cutName(batch)];
       if (cut?.job === undefined) return false;
       const job = jobs?.find(({ name }) => name === cut.job);
-      this.#askAtMs.set(cut.job, Math.max(job?.endMs ?? 0, Date.now() + mapLimits.jobOverrunMs));
+      this.#askAtMs.set(
+        cut.job,
+        Math.max(job?.endMs ?? 0, Date.now() + dispatchLimits.jobOverrunMs),
+      );
       const fate = jobs === undefined ? "may-run" : fateOf(job);
       if (fate === "interrupted") delete this.#cuts[cutName(batch)];
       if (fate !== "timed-out") return false;

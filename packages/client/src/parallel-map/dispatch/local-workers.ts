@@ -1,16 +1,15 @@
 // The local cluster that a map starts for itself. It can start while the map's function is checked, and in
 // `acme serve` it stays for the next Python map with the same worker options.
 import { randomUUID } from "node:crypto";
-import { statSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { renewPython, type SpareSpec } from "@acme/calls";
 import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
 import { internalKey } from "@acme/protocol";
+import { statCached } from "@acme/runtime/files";
 import { Client } from "../../client.js";
 import { localOptions } from "../../cluster-provider.js";
-import { mapLimits } from "../../limits.js";
 import type { ProvideOptions } from "../../provide-options.js";
-import { renewPython } from "../../python/run-python.js";
-import type { SpareSpec } from "../../python/slot-process.js";
+import { dispatchLimits } from "./limits.js";
 
 let keepsWarm = false;
 /** The workers of the last map, while no map uses them. */
@@ -45,7 +44,7 @@ export class LocalWorkers {
     const { calls = Number.POSITIVE_INFINITY } = wish.withoutJobs ?? wish;
     const wanted = Math.min(options.nWorkers ?? availableParallelism(), calls);
     // A folder that was deleted and made again is another working directory.
-    const { ino, birthtimeMs } = statSync(".");
+    const { ino, birthtimeMs } = statCached(".") ?? {};
     const key = JSON.stringify([options, process.cwd(), ino, birthtimeMs]);
     const found = warm;
     warm = undefined;
@@ -80,7 +79,7 @@ export class LocalWorkers {
     if (!isClean || warm !== undefined) return this.close();
     warm = this;
     this.cluster.setStandby(true);
-    this.#timer = setTimeout(() => void this.close(), mapLimits.warmMs);
+    this.#timer = setTimeout(() => void this.close(), dispatchLimits.warmMs);
   }
 
   async close(): Promise<void> {
@@ -96,7 +95,7 @@ export class LocalWorkers {
       const answers = Object.keys(workers).map(async (address) => {
         const key = internalKey(`renew-${randomUUID()}`);
         const future = this.client.submit(renewPython, [spare], { workers: [address], key });
-        await future.result({ timeoutMs: mapLimits.renewMs }).finally(() => future.release());
+        await future.result({ timeoutMs: dispatchLimits.renewMs }).finally(() => future.release());
       });
       await Promise.all(answers);
       return true;

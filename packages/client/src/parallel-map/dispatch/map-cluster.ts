@@ -2,6 +2,22 @@
 // this very process instead.
 
 import { randomInt, randomUUID } from "node:crypto";
+import {
+  type CallJob,
+  type CallShare,
+  type CallsReport,
+  type ContextRules,
+  callLimits,
+  type FilePattern,
+  fillPatterns,
+  type Measured,
+  readDeclared,
+  returnResults,
+  type SentCalls,
+  type SubmittedScripts,
+  type Whereabouts,
+  writeResults,
+} from "@acme/calls";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
 import {
   type CallLayout,
@@ -21,24 +37,11 @@ import {
   type StoredModules,
 } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
-import { type FilePattern, fillPatterns, readDeclared } from "../../command/declared-files.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { mapCoreLimits, mapLimits } from "../../limits.js";
 import { onTeam } from "../../mpi/pack-for-team.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
-import type { CallShare } from "../calls/call-variables.js";
-import type { ContextRules } from "../calls/current-call.js";
-import type { SubmittedScripts } from "../calls/edited-scripts.js";
-import {
-  type CallJob,
-  type CallsReport,
-  type Measured,
-  returnResults,
-  type SentCalls,
-  type Whereabouts,
-} from "../calls/make-calls.js";
-import { writeResults } from "../calls/write-results.js";
+import { mapCoreLimits } from "../core/limits.js";
 import type {
   CallBatch,
   CallEnd,
@@ -208,7 +211,7 @@ function contextOf(
   const { outputDir, seed, verbose, progress } = options;
   return {
     name,
-    seed: folder?.job.origin.seed ?? seed ?? randomInt(mapLimits.seeds),
+    seed: folder?.job.origin.seed ?? seed ?? randomInt(callLimits.seeds),
     outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
     logs: folder?.paths.logs ?? null,
     logPacks: folder && logPacksOf(folder.job, folder.paths.logs),

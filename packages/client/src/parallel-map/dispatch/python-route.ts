@@ -2,6 +2,15 @@
 // workers. Gives the function that a task calls in each case.
 
 import { randomUUID } from "node:crypto";
+import {
+  type CallJob,
+  type ContextRules,
+  callLimits,
+  callPython,
+  type PythonResult,
+  type PythonSpec,
+  startPython,
+} from "@acme/calls";
 import { decodePython } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
@@ -11,17 +20,11 @@ import { commandSpec } from "../../command/command.js";
 import { currentClient } from "../../current-client.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { isInTask } from "../../in-task.js";
-import { mapLimits } from "../../limits.js";
 import { findInterpreter, findModules } from "../../python/interpreter.js";
 import { placedFunction } from "../../python/package-place.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { calledByMap, modulesOf, pickledOf, pythonFacts } from "../../python/python-function.js";
-import { callPython, startPython } from "../../python/run-python.js";
 import { checkShellInputs, shellInputsQuestion } from "../../python/shell-inputs.js";
-import type { PythonSpec } from "../../python/slot-process.js";
-import type { ContextRules } from "../calls/current-call.js";
-import type { CallJob } from "../calls/make-calls.js";
-import type { PythonResult } from "../calls/python-result.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
@@ -165,14 +168,14 @@ export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
 /** What Dask's workers call. */
 export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
   const { name, logs, logPacks, isShown } = context;
-  const shown = isShown ? mapLimits.logShownChars : 0;
+  const shown = isShown ? callLimits.logShownChars : 0;
   const rules: PythonCallRules = {
     name,
     // Python writes no packs: the log comes with the result, and is appended by whoever stores that.
     logs: logPacks ? null : logs,
-    bytes: mapLimits.logBytes,
-    tail: mapLimits.logTailChars,
-    shown: logPacks ? mapLimits.logBytes : shown,
+    bytes: callLimits.logBytes,
+    tail: callLimits.logTailChars,
+    shown: logPacks ? callLimits.logBytes : shown,
     form: formOf(options),
   };
   return calledByMap(fn, rules);

@@ -1,14 +1,18 @@
 // The calls of one run, once its folder and cluster are there: reads their arguments, sends them as the
 // core decides, and books each outcome in the report and the folder.
+
+import {
+  isOutOfMemory,
+  type PythonResult,
+  ScriptEditedError,
+  type SubmittedScripts,
+} from "@acme/calls";
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import type { CallUsage, WrittenResult } from "@acme/runs";
-import { otherTaskId, taskIdAt } from "@acme/runs";
+import { type CallUsage, otherTaskId, taskIdAt, type WrittenResult } from "@acme/runs";
 import { formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { BatchJobs } from "../../target.js";
-import type { SubmittedScripts } from "../calls/edited-scripts.js";
-import type { PythonResult } from "../calls/python-result.js";
 import {
   type CallSize,
   type JobSize,
@@ -24,13 +28,7 @@ import {
 } from "../core/state.js";
 import { step } from "../core/step.js";
 import { type DiskFullError, diskFullOfCall } from "../errors/disk-full.js";
-import {
-  type CallKilledError,
-  errorCodeOf,
-  isOutOfMemory,
-  type MapFailure,
-  ScriptEditedError,
-} from "../errors/map-errors.js";
+import { type CallKilledError, errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import { differInSize } from "../inputs/call-requests.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";

@@ -1,11 +1,9 @@
 // Tells the user when a script of a running program is edited, and stops the run if it stays so.
 // The calls do not depend on this: they look at the scripts themselves, and wait, on their workers.
 import { resolve } from "node:path";
+import { readDeclared, ScriptWatch, type SubmittedScripts, scriptLimits } from "@acme/calls";
 import { commandSpec } from "../../command/command.js";
-import { readDeclared } from "../../command/declared-files.js";
 import { ArgumentError } from "../../errors.js";
-import { scriptLimits } from "../../limits.js";
-import { ScriptWatch, type SubmittedScripts } from "../calls/edited-scripts.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { shownPath } from "../rerun/call-files.js";
 import type { SessionFiles } from "../session/session-files.js";

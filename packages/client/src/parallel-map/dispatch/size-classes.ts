@@ -2,13 +2,13 @@
 // those. Pure: it knows neither clusters nor options.
 import { counted, sizeText } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
-import { mapLimits } from "../../limits.js";
 import {
   type CallRequest,
   type CallRequests,
   originOf,
   requestAt,
 } from "../inputs/call-requests.js";
+import { dispatchLimits } from "./limits.js";
 
 const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
 
@@ -45,7 +45,7 @@ export function sizeClasses(requests: CallRequests, count: number): SizeClass[] 
     return { request: largestOf(requests, indexes), indexes };
   });
   const largest = classes.map(({ request }) => request).reduce(covering, {});
-  while (classes.length > mapLimits.jobSizes) {
+  while (classes.length > dispatchLimits.jobSizes) {
     const [a, b] = cheapestPair(classes, largest);
     const indexes = a.indexes.concat(b.indexes);
     const others = classes.filter((one) => one !== a && one !== b);

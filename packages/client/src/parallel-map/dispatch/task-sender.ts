@@ -2,6 +2,7 @@
 // there are for them. Packs the function once for the whole map, and holds nothing of a task that is
 // over. It does not know what the values are.
 import { setTimeout as sleep } from "node:timers/promises";
+import { type CallsReport, reportIn, type SentCalls } from "@acme/calls";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import { assembleArguments } from "@acme/runs";
@@ -18,14 +19,12 @@ import {
   packedBytes,
   type TaskBatch,
 } from "../../graph/task-batch.js";
-import { mapLimits } from "../../limits.js";
 import { lookForTeams } from "../../mpi/look-for-teams.js";
 import type { FutureRecord } from "../../shell/future-record.js";
 import type { Session } from "../../shell/session.js";
 import { packContext } from "../../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../../task-options.js";
 import { askForValue, failureOf, openValue } from "../../values.js";
-import { type CallsReport, reportIn, type SentCalls } from "../calls/make-calls.js";
 import {
   type CallBatch,
   type Fault,
@@ -36,6 +35,7 @@ import {
 } from "../core/state.js";
 import { errorCodeOf } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
+import { dispatchLimits } from "./limits.js";
 import {
   type CallSender,
   callEnds,
@@ -213,7 +213,7 @@ export class TaskSender implements CallSender {
 
   #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
     if (warning === undefined || this.#warnings.has(warning.text)) return;
-    if (this.#warnings.add(warning.text).size > mapLimits.programWarnings) return;
+    if (this.#warnings.add(warning.text).size > dispatchLimits.programWarnings) return;
     const taskId = this.#task.idOf(indexes[warning.at] as number);
     const message = `call ${taskId}, and perhaps others: ${warning.text}`;
     this.#session.warnOnce("program", message);
@@ -264,7 +264,7 @@ export class TaskSender implements CallSender {
   /** It goes to the scheduler once, but to every worker from there. */
   #warnOfSize(template: PackedTemplate): void {
     const bytes = packedBytes(template);
-    if (bytes < mapLimits.sharedToldBytes) return;
+    if (bytes < dispatchLimits.sharedToldBytes) return;
     const size = `${Math.round(bytes / 1e6)} MB`;
     const message =
       `the shared arguments take ${size}, and every worker loads them: ` +
@@ -366,7 +366,7 @@ async function watchSlots(
   { onEvent, onMissing, onFatal }: SenderListener,
   { isPython, signal }: { readonly isPython: boolean; readonly signal: AbortSignal },
 ): Promise<void> {
-  const { slotsMs, firstSlotsMs, noWorkersMs } = mapLimits;
+  const { slotsMs, firstSlotsMs, noWorkersMs } = dispatchLimits;
   const { session } = client;
   const startMs = performance.now();
   let missing: Missing;

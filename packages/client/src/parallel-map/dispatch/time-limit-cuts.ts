@@ -2,8 +2,8 @@
 // coordinators of a detached run save these findings, since a job often ends between two of them. No call fails
 // because of the clock: the queue must report that its job has ended.
 import type { RunJob } from "../../kept-cluster.js";
-import { mapLimits } from "../../limits.js";
 import type { JobTime } from "../../target.js";
+import { dispatchLimits } from "./limits.js";
 
 /** A call that is running at the end of its job. Those saved by earlier releases lack `job`, `endMs` and `count`. */
 export interface TimeLimitCut extends JobTime {
@@ -15,7 +15,7 @@ export interface TimeLimitCut extends JobTime {
 }
 
 export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolean =>
-  nowMs >= endMs - mapLimits.jobStartMs - mapLimits.jobEdgeShare * walltimeMs;
+  nowMs >= endMs - dispatchLimits.jobStartMs - dispatchLimits.jobEdgeShare * walltimeMs;
 
 /**
  * What has become of a call that has no result and was last seen near the end of its job.
@@ -42,7 +42,7 @@ export function judgeCut(
   const times = { job, startMs, endMs, walltimeMs };
   if (earlier?.worker === worker) return { ...earlier, ...times };
   const count = (earlier?.count ?? 0) + 1;
-  const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = mapLimits;
+  const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = dispatchLimits;
   const share = count === 1 ? jobStartShare : jobEdgeShare;
   const lateMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
   return { ...times, worker, count, isFinal: beganMs - Math.max(startMs, readyMs) <= lateMs };

@@ -172,23 +172,6 @@ export function errorCodeOf(error: Error): string | null {
   return systemCodeOf(error) ?? null;
 }
 
-/** Thrown when a run stops because a script of its program was edited, and the edit was not undone in time. */
-export class ScriptEditedError extends AcmeError {
-  readonly code = "SCRIPT_EDITED";
-  /** Path of the file. */
-  readonly path: string;
-
-  constructor(path: string) {
-    super(
-      (spell) =>
-        `the run has stopped because ${path} was edited after the run was submitted: undo the edit and ` +
-        `resume the run, or resume it with ${spell("resume: { update: true }", "--update")} to compute ` +
-        `all calls with the new version; if the program writes this file, declare it with ${spell("makes", "--makes")}`,
-    );
-    this.path = path;
-  }
-}
-
 /** Thrown when a call is killed for exceeding the memory or time limit of its batch job. */
 export class CallKilledError extends AcmeError {
   readonly code = "CALL_KILLED";
@@ -199,14 +182,6 @@ export class CallKilledError extends AcmeError {
     super(message, { cause });
     this.limit = limit;
   }
-}
-
-/** SIGKILL is how kernels, batch systems and our nannies end what takes too much memory; a shell reports it as 137. */
-export function isOutOfMemory(error: Error): boolean {
-  const { code, signal, exitCode, death, limit } = error as Error & Record<string, unknown>;
-  if (code === "COMMAND_FAILED") return signal === "SIGKILL" || exitCode === 137;
-  if (code === "PYTHON_CRASHED") return error.message.includes("SIGKILL");
-  return limit === "memory" || death === "memory" || death === "killed";
 }
 
 /** Thrown on an attempt to compute a run that is detached and still active. */

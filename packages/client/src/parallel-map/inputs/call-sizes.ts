@@ -1,8 +1,8 @@
 // Guesses how large the own values of calls are before they are packed, and which large ones several calls
 // have in common. Of long lists it looks at samples. What functions and private fields hold it cannot see.
 import { RemoteValue } from "../../graph/references.js";
-import { mapLimits } from "../../limits.js";
 import type { CallSize, LargeValue } from "../core/state.js";
+import { inputLimits } from "./limits.js";
 
 /** Of a value: the large ones within it, and the bytes besides. */
 interface Size {
@@ -18,7 +18,7 @@ const nothing: Readonly<Size> = { bytes: 0, bufferBytes: 0, large: [] };
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
 
 const mayBeLarge = (value: unknown): boolean =>
-  typeof value === "string" ? value.length >= mapLimits.largeValueBytes : isObject(value);
+  typeof value === "string" ? value.length >= inputLimits.largeValueBytes : isObject(value);
 
 /** For the calls of one run, in their order. */
 export class CallSizes {
@@ -44,7 +44,7 @@ export class CallSizes {
 
   #largeIn(row: readonly unknown[]): readonly LargeValue[] {
     try {
-      return this.#sizeOf(row, mapLimits.sizedObjects).large;
+      return this.#sizeOf(row, inputLimits.sizedObjects).large;
     } catch {
       // An accessor or a proxy that throws does so again for the encoder, which knows the way to it.
       this.#path.length = 0;
@@ -71,15 +71,15 @@ export class CallSizes {
       this.#path.pop();
     }
     const { bytes, bufferBytes, large } = size;
-    if (bytes >= mapLimits.largeValueBytes)
+    if (bytes >= inputLimits.largeValueBytes)
       size = { ...nothing, large: [...large, { bytes, bufferBytes }] };
-    if (size.large.length > 0 || this.#looks - looksBefore > mapLimits.sizeKeptObjects)
+    if (size.large.length > 0 || this.#looks - looksBefore > inputLimits.sizeKeptObjects)
       this.#known.set(value, size);
     return size;
   }
 
   #sizeOfEntries(all: readonly unknown[], objects: number): Size {
-    const { sizedEntries, sizedLists } = mapLimits;
+    const { sizedEntries, sizedLists } = inputLimits;
     if (all.length > sizedEntries && typeof all[0] === "number" && typeof all.at(-1) === "number") {
       return { bytes: entryBytes * all.length, bufferBytes: 0, large: [] };
     }

@@ -5,9 +5,9 @@ import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { counted } from "@acme/runtime/text";
 import type { Snapshot } from "@acme/serialize";
-import { mapLimits } from "../../limits.js";
 import type { CallSize } from "../core/state.js";
 import { CallSizes } from "./call-sizes.js";
+import { inputLimits } from "./limits.js";
 import type { Lazy } from "./markers.js";
 
 /** The own values of one call. */
@@ -100,7 +100,7 @@ export class CallSource {
       chunk.sizes.push(size);
       chunk.calls.push(ownArgs);
       bytes += size?.newBytes ?? 0;
-      const pulled = bytes < mapLimits.lotBytes ? 1 : this.#wanted;
+      const pulled = bytes < inputLimits.lotBytes ? 1 : this.#wanted;
       chunk.pulled += pulled;
       this.#wanted -= pulled;
       if (this.#isAsync || this.#wanted === 0) {

@@ -1,8 +1,8 @@
 // Arguments in messages and records: short and quick whatever was given, and never an error.
 import { inspect } from "node:util";
 import { argumentsRecord, argumentsText } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { expect, test } from "vitest";
-import { mapLimits } from "../../limits.js";
 
 const circular: Record<string, unknown> = { name: "loop" };
 
@@ -53,6 +53,6 @@ test("of an object with many fields no more are looked at than are told", () => 
     ),
   );
   const text = argumentsText([[wide], wide]);
-  expect(looks).toBeLessThanOrEqual(2 * mapLimits.argumentFields);
-  expect(text.length).toBeLessThanOrEqual(mapLimits.argumentsChars + 1);
+  expect(looks).toBeLessThanOrEqual(2 * storageLimits.argumentFields);
+  expect(text.length).toBeLessThanOrEqual(storageLimits.argumentsChars + 1);
 });

@@ -11,13 +11,13 @@ import {
   type CallLayout,
   shownArguments,
 } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { counted } from "@acme/runtime/text";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../../command/command.js";
 import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { mapLimits } from "../../limits.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { CallRequests } from "./call-requests.js";
 import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
@@ -203,7 +203,7 @@ function gridText(fn: AnyFunction, args: readonly unknown[]): string {
   if (at.length < 2 || to - from + 1 > at.length) return "";
   const texts = args.map((value, i) => {
     const whole = value instanceof Shared ? value.value : valuesOf(value);
-    const isLong = isList(whole) && (whole as unknown[]).length > mapLimits.argumentEntries;
+    const isLong = isList(whole) && (whole as unknown[]).length > storageLimits.argumentEntries;
     const text = isLong
       ? argumentName(fn, i)
       : argumentsText([whole]).replace(/^\[ (.*) \]$/, "[$1]");

@@ -1,7 +1,7 @@
 // How a program says that values are spread over the calls: `each`, `shared` and `grid`. Values are only
 // held here; what becomes of them is decided in inputs.ts.
 import { ArgumentError, expectKind, wrongArgument } from "@acme/protocol";
-import { mapLimits } from "../../limits.js";
+import { inputLimits } from "./limits.js";
 
 /** An iterable, an async iterable or a function that returns one. */
 export type Lazy<T> = Iterable<T> | AsyncIterable<T> | (() => Iterable<T> | AsyncIterable<T>);
@@ -87,9 +87,9 @@ export class Grid<L extends readonly unknown[]> {
 
   constructor(axes: readonly (readonly unknown[])[], names?: readonly string[]) {
     const count = axes.reduce((product, { length }) => product * length, 1);
-    if (count > mapLimits.gridCombinations) {
+    if (count > inputLimits.gridCombinations) {
       throw new ArgumentError(
-        `grid() would make ${count} combinations, more than ${mapLimits.gridCombinations}: ` +
+        `grid() would make ${count} combinations, more than ${inputLimits.gridCombinations}: ` +
           "give an iterable that makes them one by one to each()",
       );
     }

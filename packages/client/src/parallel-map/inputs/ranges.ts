@@ -1,7 +1,7 @@
 // Lists of numbers to map over, as Python's `range` and NumPy's `linspace` make them.
 // They are plain arrays.
 import { ArgumentError } from "@acme/protocol";
-import { mapLimits } from "../../limits.js";
+import { inputLimits } from "./limits.js";
 
 /**
  * Returns evenly stepped numbers like Python's `range`: `range(3)` is `[0, 1, 2]`.
@@ -28,9 +28,9 @@ export function range(start: number, stop?: number, step = 1): number[] {
 
 /** A loop, since `Array.from` takes minutes for tens of millions. */
 function numbers(who: string, length: number, numberAt: (i: number) => number): number[] {
-  if (length > mapLimits.rangeLength) {
+  if (length > inputLimits.rangeLength) {
     throw new ArgumentError(
-      `${who}() would make ${length} numbers, more than ${mapLimits.rangeLength}: give a generator ` +
+      `${who}() would make ${length} numbers, more than ${inputLimits.rangeLength}: give a generator ` +
         "that makes them one by one to each()",
     );
   }

@@ -5,10 +5,10 @@ import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
-import { mapLimits } from "../../limits.js";
 import type { CallNeeds, JobWish, ProvideOptions } from "../../provide-options.js";
 import type { ClusterHandle } from "../../target.js";
 import type { TaskOptions } from "../../task-options.js";
+import { optionLimits } from "./limits.js";
 
 /**
  * Resource requirements of a map's calls, and options of the cluster that is started for it.
@@ -63,7 +63,7 @@ const lines: Rule = [(value) => [value].flat().every(isText), "a string or a lis
 /** For sbatch a number alone means megabytes; here it is bytes, so small ones are mistakes. */
 function isMemory(value: unknown): boolean {
   try {
-    return parseBytes(value as string) >= mapLimits.leastCallBytes;
+    return parseBytes(value as string) >= optionLimits.leastCallBytes;
   } catch {
     return false;
   }
@@ -126,7 +126,7 @@ function callNeeds(options: SizedOptions): CallNeeds | undefined {
   const isSized = options.memPerWorker !== undefined;
   const needs = definedOnly({
     cpus: isSized ? options.cpusPerCall : slots,
-    memoryBytes: isSized || !memoryBytes ? undefined : memoryBytes + mapLimits.workerBytes,
+    memoryBytes: isSized || !memoryBytes ? undefined : memoryBytes + optionLimits.workerBytes,
     gpus: Math.ceil(resources?.GPU ?? 0) || undefined,
   });
   return Object.keys(needs).length === 0 ? undefined : needs;

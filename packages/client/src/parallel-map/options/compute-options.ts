@@ -2,6 +2,7 @@
 // can be refused is refused before anything is written or sent.
 
 import { inspect } from "node:util";
+import { callLimits, type DeclaredFilesOptions, readDeclared } from "@acme/calls";
 import type { Attributes } from "@acme/hdf5";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import {
@@ -16,9 +17,7 @@ import { spellingFor } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
 import { gracePeriods, isGracePeriod } from "../../command/command.js";
-import { type DeclaredFilesOptions, readDeclared } from "../../command/declared-files.js";
 import { isClient } from "../../current-client.js";
-import { mapLimits } from "../../limits.js";
 import { ofTasks, type TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -31,6 +30,7 @@ import {
   taskNeeds,
 } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-facts.js";
+import { optionLimits } from "./limits.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
@@ -202,7 +202,7 @@ export interface CheckedStorage extends StorageRules {
 const isBoolean = (value: unknown): boolean => typeof value === "boolean";
 const isText = (value: unknown): boolean => typeof value === "string";
 const isSeed = (value: unknown): boolean =>
-  Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < mapLimits.seeds;
+  Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < callLimits.seeds;
 
 function isResume(value: unknown): boolean {
   const { update = false, plan = false, redo = [] } = (value ?? {}) as ResumeOptions;
@@ -431,9 +431,12 @@ export function mapRules(options: ComputeMapOptions): MapRules {
     if (count === undefined || (Number.isSafeInteger(count) && count > 0)) continue;
     throw new ArgumentError(`${name} is ${count}: give a whole number of at least 1`);
   }
-  if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs <= mapLimits.timeLimitMaxMs)) {
+  if (
+    timeLimitMs !== undefined &&
+    !(timeLimitMs > 0 && timeLimitMs <= optionLimits.timeLimitMaxMs)
+  ) {
     const inUnit = (unit: string, ms: number) =>
-      `${timeLimitMs / ms}: give ${unit} above 0, up to ${mapLimits.timeLimitMaxMs / ms}`;
+      `${timeLimitMs / ms}: give ${unit} above 0, up to ${optionLimits.timeLimitMaxMs / ms}`;
     const text = inUnit("milliseconds", 1);
     throw new ArgumentError(
       (spell) => `${spell("timeLimitMs")} is ${spell(text, text, inUnit("seconds", 1000))}`,
@@ -452,10 +455,10 @@ function retryRules(given: number | RetryOptions): RetryRules {
   const options = typeof given === "number" ? { max: given } : given;
   const rules: RetryRules = {
     max: options.max,
-    backoffMs: options.backoffMs ?? mapLimits.backoffMs,
-    backoffMaxMs: options.backoffMaxMs ?? mapLimits.backoffMaxMs,
-    backoffFactor: options.backoffFactor ?? mapLimits.backoffFactor,
-    memoryFactor: options.memoryFactor ?? mapLimits.memoryFactor,
+    backoffMs: options.backoffMs ?? optionLimits.backoffMs,
+    backoffMaxMs: options.backoffMaxMs ?? optionLimits.backoffMaxMs,
+    backoffFactor: options.backoffFactor ?? optionLimits.backoffFactor,
+    memoryFactor: options.memoryFactor ?? optionLimits.memoryFactor,
   };
   const isRight =
     Number.isSafeInteger(rules.max) &&

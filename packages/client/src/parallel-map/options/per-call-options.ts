@@ -4,7 +4,6 @@ import { inspect } from "node:util";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import type { spellingFor } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
 import {
   type CallRequests,
   type CallValues,
@@ -15,6 +14,7 @@ import {
 import { callArguments, type Inputs } from "../inputs/inputs.js";
 import { clusterRules, type Rule, refuseContradictions } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
+import { optionLimits } from "./limits.js";
 
 /**
  * The options of a map that may be functions of a call's arguments. Each function is called once per call, before
@@ -54,8 +54,8 @@ const rules: Readonly<Record<PerCallName, Rule>> = {
   memPerCall: clusterRules.memPerCall as Rule,
   gpusPerCall: clusterRules.gpusPerCall as Rule,
   timeLimitMs: [
-    (ms) => typeof ms === "number" && ms > 0 && ms <= mapLimits.timeLimitMaxMs,
-    `milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
+    (ms) => typeof ms === "number" && ms > 0 && ms <= optionLimits.timeLimitMaxMs,
+    `milliseconds above 0, up to ${optionLimits.timeLimitMaxMs}`,
   ],
 };
 

@@ -1,11 +1,11 @@
 // Advice in the words of a program and of the command `acme`.
 
 import { join } from "node:path";
+import { CommandTimeoutError } from "@acme/calls";
 import { updateText } from "@acme/runs";
 import { commandText } from "@acme/runtime";
 import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
-import { CommandTimeoutError } from "../../command/command-errors.js";
 import { python } from "../../python/python-function.js";
 import {
   adviseReader,

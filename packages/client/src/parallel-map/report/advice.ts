@@ -3,12 +3,10 @@
 
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
-import type { LinkReason, RunPaths } from "@acme/runs";
-import { nameText } from "@acme/runs";
+import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
-import type { Reader } from "@acme/runtime/text";
-import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
+import { counted, type Reader, shellQuote, spellingFor } from "@acme/runtime/text";
 
 /**
  * To have the rest of the run in a folder computed.
@@ -94,7 +92,7 @@ const linkReasons: Readonly<Record<LinkReason, string>> = {
 /** That a container cannot be copied alone. @param lacksView - `resultShape` was given in vain */
 export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): string {
   const view =
-    `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${mapLimits.viewFiles} ` +
+    `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${storageLimits.viewFiles} ` +
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
     `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +

@@ -2,8 +2,8 @@
 // writes no files.
 import { CallKills, type MeasuredCall, UsageColumns } from "@acme/runs";
 import { counted, sizeText, spellingFor } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
 import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
+import { messageLimits } from "./limits.js";
 import { RepeatedDraws } from "./repeated-draws.js";
 
 export class CallUsages extends UsageColumns {
@@ -25,7 +25,8 @@ export class CallUsages extends UsageColumns {
     const most = peaks.at(-1);
     const { memoryBytes: requested, slots: cpus = 1 } = taskNeeds(options);
     const isAsked = this.#inJobs || requested !== undefined || cpus > 1;
-    if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= mapLimits.advisedMs))) return;
+    if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= messageLimits.advisedMs)))
+      return;
     const spell = spellingFor(options.advice);
     const next = this.#nextBytes(most, requested);
     const size = next && sizeText(next).replace(" ", "");
@@ -53,7 +54,7 @@ export class CallUsages extends UsageColumns {
   /** The memory to request next time; undefined if the request fits, or no figure can be given. */
   #nextBytes(peakBytes: number, requested: number | undefined): number | undefined {
     const { any, grownBytes, lackMemory } = this.kills;
-    const measured = roundUp(peakBytes * mapLimits.memoryMargin);
+    const measured = roundUp(peakBytes * messageLimits.memoryMargin);
     if (!any) {
       const fits = requested !== undefined && requested >= measured && requested < 1.5 * measured;
       return fits ? undefined : measured;

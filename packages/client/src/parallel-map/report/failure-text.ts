@@ -2,10 +2,11 @@
 // with which arguments, and why.
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { counted } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
-import { mapLimits } from "../../limits.js";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
+import { messageLimits } from "./limits.js";
 import { shownArgumentsText } from "./shown-arguments.js";
 
 export interface FailedRun {
@@ -50,7 +51,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
 
 /** A program that is not there, or a wrong path, fails every call in the same words. */
 const shownKinds = (failures: readonly MapFailure[]) =>
-  [...groupBy(byIndex(failures), kindOf)].slice(0, mapLimits.failuresTold);
+  [...groupBy(byIndex(failures), kindOf)].slice(0, storageLimits.failuresTold);
 
 const callText = (name: string, failure: MapFailure): string =>
   `${name}(${shownArgumentsText(failure)})`;
@@ -81,7 +82,7 @@ export function kindOf({ index, taskId = index, error }: MapFailure): string {
 
 function timesText(group: readonly MapFailure[], count: number): string {
   if (count === 1) return "";
-  const { indexesTold } = mapLimits;
+  const { indexesTold } = messageLimits;
   const indexes = group.slice(0, indexesTold).map(({ index, taskId }) => taskId ?? index);
   const rest = count > indexes.length ? ", …" : "";
   return `\n  ${count} times: calls ${indexes.join(", ")}${rest}`;
@@ -102,7 +103,7 @@ function describe(name: string, failure: MapFailure): string {
 }
 
 /** Name, message and stack, without what called the function. */
-export function stackText(error: Error, maxLines: number = mapLimits.stackLines): string {
+export function stackText(error: Error, maxLines: number = messageLimits.stackLines): string {
   const stack = error.stack ?? "";
   const head = `${error.name}: ${error.message}`;
   // Not thrown by the user's code: the stack is ours alone.
@@ -117,7 +118,7 @@ export function stackText(error: Error, maxLines: number = mapLimits.stackLines)
 const ourFunctions =
   "runEach|callOnce|(?:un)?timed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
 
-const ourFiles = "client/(?:dist/bundle|(?:src|dist)/parallel-map)/";
+const ourFiles = "(?:client|calls)/(?:dist/bundle|(?:src|dist)/(?:parallel-)?map)/";
 
 const ourFrame = new RegExp(
   `^\\s*at (?:async )?(?:(?:${ourFunctions}) \\(.*/${ourFiles}|.*/node_modules/@acme/\\w+/dist/)`,

@@ -2,15 +2,15 @@
 // Prints nothing itself.
 import { ArgumentError } from "@acme/protocol";
 import { type FileOutputKind, packLimits } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { type Reader, spellingFor } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
 
 /** @throws ArgumentError for more calls than a run folder can have */
 export function refuseTooManyCalls(count: number): void {
-  if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
+  if (count <= storageLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
   throw new ArgumentError(
     (spell) =>
-      `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
+      `${count} calls are more than the ${storageLimits.callsOnDisk} that a map with results in files may ` +
       `have: let one call do more, split the map, or give ${spell('`output: "memory"`', "--output memory")}`,
   );
 }

@@ -1,7 +1,7 @@
 // The progress of a run in the style of tqdm: a bar on a terminal, a line now and then elsewhere.
 // Knows only counts and times.
 import { barText, formatClock } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
+import { messageLimits } from "./limits.js";
 
 /** Where it is shown; `standardError` fits. */
 export interface ProgressStream {
@@ -42,7 +42,7 @@ export class ProgressBar {
     this.#stream = stream;
     this.#nowMs = nowMs;
     this.#startMs = nowMs();
-    this.#everyMs = stream.isTTY ? mapLimits.barMs : mapLimits.lineMs;
+    this.#everyMs = stream.isTTY ? messageLimits.barMs : messageLimits.lineMs;
     this.#nextMs = this.#startMs + this.#everyMs;
     // The time goes on although nothing ends; waiting for it keeps no process alive.
     this.#tick = setInterval(() => this.#show(), Math.max(this.#everyMs, 1_000)).unref();
@@ -97,7 +97,7 @@ export function progressBar(state: ProgressState, columns: number): string {
   const share = state.total === 0 ? 1 : state.done / state.total;
   const left = `${Math.floor(share * 100)}%|`.padStart(6);
   const right = `| ${progressText(state)}`;
-  const width = Math.min(room, mapLimits.barColumnsMax) - left.length - right.length;
+  const width = Math.min(room, messageLimits.barColumnsMax) - left.length - right.length;
   if (width < 0) return narrowText(state).slice(0, room);
   return left + barText(share, width) + right;
 }

@@ -1,9 +1,9 @@
 // Finds calls of a Python function that drew the same random numbers, from the generator states that
 // `draws.py` reports. Reads and writes no files.
 
+import { pythonProcessLimits } from "@acme/calls";
 import type { CallUsage } from "@acme/runs";
 import { isPlainObject } from "@acme/runtime/values";
-import { pythonProcessLimits } from "../../limits.js";
 
 export class RepeatedDraws {
   /** By the number of the call. A process reports a generator only once. */

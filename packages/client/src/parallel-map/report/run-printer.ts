@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { inspect } from "node:util";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type LinkReason, type RunPaths } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { standardError } from "@acme/runtime";
 import { counted, type Reader } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
-import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { existingText, howToSee, inputsText, linksText } from "./advice.js";
@@ -195,10 +195,10 @@ export class RunPrinter {
       return;
     }
     if (others.length > 0 && !hasAllFields) {
-      const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
+      const what = fields ? firstOf(fields.leftOut, ", ", storageLimits.fallbacksTold) : "objects";
       const how = isPacked
         ? "readResults reads all from the packs beside it"
-        : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", mapLimits.fallbacksTold)}`;
+        : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", storageLimits.fallbacksTold)}`;
       this.say(`the container lacks ${what} of the results; ${how}`, "WARNING");
     }
     if (rows !== undefined) this.say(rowsText(rows, reader));
@@ -218,7 +218,7 @@ export class RunPrinter {
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
       `${pickled} in ${payload}: ` +
-        `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. ` +
+        `${firstOf(pickles, ", ", storageLimits.fallbacksTold)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
     );

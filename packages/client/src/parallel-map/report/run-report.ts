@@ -1,9 +1,9 @@
 // How a run is or was: its counts and its failures.
 // How they are put into words is in failure-text.ts.
 import { errorKind } from "@acme/protocol/dashboard";
-import { mapLimits } from "../../limits.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { kindOf } from "./failure-text.js";
+import { messageLimits } from "./limits.js";
 
 /** Progress and failures of a {@link MapRun}. */
 export interface MapReport {
@@ -68,7 +68,7 @@ export class RunningReport implements MapReport {
   }
 
   fail(failure: MapFailure): void {
-    if (this.failures.length < mapLimits.failuresKept) this.failures.push(failure);
+    if (this.failures.length < messageLimits.failuresKept) this.failures.push(failure);
     this.failedIndexes.push(failure.index);
     this.onFailure?.(failure);
     countOne(this.failuresOfKind, kindOf(failure));
@@ -85,6 +85,6 @@ export class RunningReport implements MapReport {
 
 function countOne(counts: Map<string, number>, kind: string): void {
   const count = counts.get(kind);
-  if (count === undefined && counts.size >= mapLimits.failuresKept) return;
+  if (count === undefined && counts.size >= messageLimits.failuresKept) return;
   counts.set(kind, (count ?? 0) + 1);
 }

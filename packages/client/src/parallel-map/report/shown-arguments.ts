@@ -1,8 +1,8 @@
 // The arguments of a call as messages show them: in Python's syntax for a map that Python has made, and
 // otherwise in JavaScript's.
 import { argumentNames, argumentsText, passedCount, pythonText } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { shortenMiddle } from "@acme/runtime/text";
-import { mapLimits } from "../../limits.js";
 import { pickledOf } from "../../python/python-function.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
@@ -20,7 +20,7 @@ export function shownArgumentsOf(
   if (positional === undefined) return { args };
   const names = argumentNames(inputs);
   const texts = args.map((label, k) => {
-    const text = shortenMiddle(pythonText(label), mapLimits.argumentsBytes);
+    const text = shortenMiddle(pythonText(label), storageLimits.argumentsBytes);
     return k < positional.length ? text : `${names[k]}=${text}`;
   });
   return { args, pythonArguments: texts.join(", ") };
@@ -29,5 +29,5 @@ export function shownArgumentsOf(
 /** Short enough for one line of a message. */
 export function shownArgumentsText({ args, pythonArguments }: ShownArguments): string {
   if (pythonArguments === undefined) return argumentsText(args);
-  return shortenMiddle(pythonArguments, mapLimits.argumentsChars);
+  return shortenMiddle(pythonArguments, storageLimits.argumentsChars);
 }

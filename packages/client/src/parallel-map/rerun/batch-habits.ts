@@ -1,8 +1,9 @@
 // Warns of habits from batch scripts that give wrong results in a map, where a job makes many calls: reading the
 // array index, naming files after the job, and `#SBATCH` lines. It searches the text of the watched code.
+
+import type { Template } from "@acme/calls";
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import type { Template } from "../../command/template.js";
 import { pickledOf, pythonFacts } from "../../python/python-function.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { shownPath } from "./call-files.js";

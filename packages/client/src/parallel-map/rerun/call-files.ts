@@ -2,20 +2,21 @@
 // arguments or in its command line. Whether they exist or have changed is for others to find out.
 
 import { relative } from "node:path";
-import { firstOf } from "@acme/runs";
-import { commandSpec } from "../../command/command.js";
-import { CommandInputError } from "../../command/command-errors.js";
 import {
+  type CallFacts,
+  CommandInputError,
+  commandLine,
   DeclaredFileError,
   type FilePattern,
   filesOf,
   fillPatterns,
   readDeclared,
-} from "../../command/declared-files.js";
-import type { CallFacts } from "../../command/template.js";
+  seed31Of,
+  seedOf,
+} from "@acme/calls";
+import { firstOf } from "@acme/runs";
+import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
-import { seed31Of, seedOf } from "../../seeds.js";
-import { commandLine } from "../calls/call-paths.js";
 import { allArguments } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
 

@@ -4,6 +4,7 @@
 import { hash } from "node:crypto";
 import { join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { type FilePattern, filesNamedBy, filesOf } from "@acme/calls";
 import {
   type CallList,
   type FileGroup,
@@ -24,8 +25,6 @@ import {
   type WatchedFiles,
 } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
-import { type FilePattern, filesOf } from "../../command/declared-files.js";
-import { filesNamedBy } from "../calls/call-paths.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";

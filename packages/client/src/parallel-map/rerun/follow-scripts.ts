@@ -3,10 +3,10 @@
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { scriptLimits } from "@acme/calls";
 import { stampOf } from "@acme/runs";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
-import { scriptLimits } from "../../limits.js";
 import { MatlabPath } from "./matlab-path.js";
 import { languages, mentionsIn } from "./script-languages.js";
 import {

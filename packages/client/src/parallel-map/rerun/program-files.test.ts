@@ -2,9 +2,9 @@
 // Each project also has files that must not be followed: those of comments, data and outputs.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { scriptLimits } from "@acme/calls";
 import { expect, test } from "vitest";
 import { command } from "../../command/command.js";
-import { scriptLimits } from "../../limits.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { commandFilesOf } from "./code-files.js";
 

@@ -2,9 +2,7 @@
 // Programs are not observed, so this goes by their text.
 
 import { basename, delimiter, dirname, resolve } from "node:path";
-import type { CommandSpec } from "../../command/program-result.js";
-import type { Template } from "../../command/template.js";
-import { pathsIn } from "../calls/call-paths.js";
+import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
 import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
 import { computed, isFile, isFolder, isInstalled, moduleFiles } from "./script-places.js";
 

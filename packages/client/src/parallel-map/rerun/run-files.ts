@@ -2,6 +2,7 @@
 // all those are now. It is done before calls are made, and again afterwards. Writes nothing.
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { filesOf } from "@acme/calls";
 import {
   anyCall,
   anyEditor,
@@ -24,7 +25,6 @@ import {
 } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
-import { filesOf } from "../../command/declared-files.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { type NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";

@@ -1,6 +1,6 @@
 // The languages whose scripts are followed: how a file in each is recognised, what its comments are, and how
 // it names other scripts. Does not look at files.
-import { scriptLimits } from "../../limits.js";
+import { scriptLimits } from "@acme/calls";
 import { computed, type LanguageName, type Mention } from "./script-places.js";
 import { ownName, shellMentions } from "./shell-scripts.js";
 

@@ -3,12 +3,13 @@
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
+import type { CommandSpec } from "@acme/calls";
 import type { PickledFunction } from "@acme/protocol";
-import type { Move } from "@acme/runs";
 import {
   codePath,
   FileRecord,
   type KnownRun,
+  type Move,
   olderCodeHash,
   olderCommandFrames,
   type RunPaths,
@@ -27,7 +28,6 @@ import {
   withCurrentModules,
 } from "@acme/serialize";
 import { commandOf, commandSpec } from "../../command/command.js";
-import type { CommandSpec } from "../../command/program-result.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";

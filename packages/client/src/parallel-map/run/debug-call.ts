@@ -2,6 +2,7 @@
 // with the present code, the user's terminal, and no place for results or logs. Takes over the working
 // directory and the variables of the process.
 import { inspect } from "node:util";
+import { callAttachedPython, runAttachedProgram } from "@acme/calls";
 import { ArgumentError } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import {
@@ -14,11 +15,8 @@ import {
 } from "@acme/runs";
 import { shortenEnd, threadVariables } from "@acme/runtime/text";
 import { holdsSourceText } from "@acme/serialize";
-import { runAttachedProgram } from "../../command/attached-program.js";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { debugLimits } from "../../limits.js";
-import { callAttachedPython } from "../../python/attached-python.js";
 import { findInterpreter } from "../../python/interpreter.js";
 import { pickledOf, pythonFacts } from "../../python/python-function.js";
 import { taskOfMap } from "../dispatch/map-cluster.js";
@@ -31,6 +29,9 @@ import { type RestoredRun, restoreRun } from "../rerun/restore-run.js";
 import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
 import { otherAuthorOf } from "../status/run-author.js";
+
+/** What `acme debug` shows of a returned value: characters in all, and entries of each list. */
+const debugLimits = Object.freeze({ valueChars: 1_000, valueEntries: 10 });
 
 /** @internal */
 export interface DebugOptions extends WhichRun {

@@ -4,12 +4,12 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
 import type { RunPaths } from "@acme/runs";
-import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { RunCalls } from "../dispatch/run-calls.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { reportCommand } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
+import { messageLimits } from "../report/limits.js";
 import type { RunningReport } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
 
@@ -49,7 +49,7 @@ export class MapReporter {
       ? reportCommand(folder.paths.folder, folder.nameInFolder, { anywhere: true })
       : null;
     report.onFailure = (failure) => {
-      if (report.failed > mapLimits.failuresWritten) return;
+      if (report.failed > messageLimits.failuresWritten) return;
       this.#untold.push(
         failedCall(failure, folder?.container.isPacked ? undefined : folder?.paths),
       );
@@ -58,7 +58,7 @@ export class MapReporter {
       this.#telling ??= this.#tell().finally(() => {
         this.#telling = undefined;
       });
-    }, mapLimits.newsMs).unref();
+    }, messageLimits.newsMs).unref();
   }
 
   /** It has ended, as its report says. Waits a moment for the answer, since the client may be closed next. */
@@ -66,7 +66,7 @@ export class MapReporter {
     clearInterval(this.#timer);
     const told = Promise.resolve(this.#telling).then(() => this.#tell());
     await new Promise((resolve) => {
-      const timer = setTimeout(resolve, mapLimits.newsMs);
+      const timer = setTimeout(resolve, messageLimits.newsMs);
       void told.then(resolve).finally(() => clearTimeout(timer));
     });
   }
@@ -75,12 +75,12 @@ export class MapReporter {
     try {
       const longest = await this.#longestCalls();
       do {
-        const failures = this.#untold.slice(0, mapLimits.failuresInNews);
+        const failures = this.#untold.slice(0, messageLimits.failuresInNews);
         const status = mapStatus(this.#id, this.#startedMs, this.#run);
         const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
         await this.#ask({ op: "log_event", topic: "acme-map", msg });
         this.#untold.splice(0, failures.length);
-      } while (this.#untold.length >= (this.#isOver ? 1 : mapLimits.failuresInNews));
+      } while (this.#untold.length >= (this.#isOver ? 1 : messageLimits.failuresInNews));
     } catch {
       // A scheduler that is gone just now hears the next one.
     }
@@ -104,7 +104,7 @@ export class MapReporter {
   }
 
   #ask(request: Parameters<Session["call"]>[0]): Promise<unknown> {
-    return this.#session.call(request, { timeoutMs: mapLimits.newsTimeoutMs });
+    return this.#session.call(request, { timeoutMs: messageLimits.newsTimeoutMs });
   }
 }
 
@@ -125,7 +125,7 @@ function mapStatus(id: string, startedMs: number, run: ToldRun): Omit<MapStatus,
     container: folder?.container.path ?? null,
     kinds: [...errorKinds]
       .sort(([, a], [, b]) => b - a)
-      .slice(0, mapLimits.kindsInNews)
+      .slice(0, messageLimits.kindsInNews)
       .map(([kind, count]) => ({ kind, count })),
   };
 }
@@ -141,8 +141,8 @@ function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCal
   const index = failure.taskId ?? failure.index;
   return {
     index,
-    error: `${error.name}: ${error.message}`.slice(0, mapLimits.newsChars),
-    traceback: stackText(error).slice(0, mapLimits.newsChars),
+    error: `${error.name}: ${error.message}`.slice(0, messageLimits.newsChars),
+    traceback: stackText(error).slice(0, messageLimits.newsChars),
     inputs: shownArgumentsText(failure),
     worker,
     output,

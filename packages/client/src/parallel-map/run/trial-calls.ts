@@ -1,23 +1,19 @@
 // Tries calls of a map on this machine before all are sent: one in this process, or a few in a worker
 // to estimate time and memory. Nothing of their results is kept.
 import { randomInt } from "node:crypto";
+import { awaitResult, type CallJob, CurrentCall, programContext, UsageMeter } from "@acme/calls";
 import { LocalCluster } from "@acme/cluster";
 import { ArgumentError } from "@acme/protocol";
 import { fileNameOf } from "@acme/runs";
 import { askUser, hasTerminal } from "../../ask-user.js";
 import { Client } from "../../client.js";
-import { UsageMeter } from "../../command/usage-meter.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { All } from "../../known-options.js";
-import { mapLimits } from "../../limits.js";
-import { programContext } from "../../task-context.js";
-import { awaitResult } from "../calls/call-once.js";
-import { CurrentCall } from "../calls/current-call.js";
-import type { CallJob } from "../calls/make-calls.js";
 import { interpreterOf, jobInProcess } from "../dispatch/python-route.js";
 import { DryRunDeclinedError } from "../errors/map-errors.js";
 import { callArguments, zipInputs } from "../inputs/inputs.js";
 import type { CallResult, ComputeMapOptions, MapPlan } from "../options/compute-options.js";
+import { messageLimits } from "../report/limits.js";
 import { MapRun } from "./map-run.js";
 
 /** Time and memory of one trial call; returned by {@link ParallelMap.dryRun}. */
@@ -68,7 +64,7 @@ export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): strin
 /** Asks on a terminal whether to go on; elsewhere the answer is yes. @throws DryRunDeclinedError */
 export async function askToGoOn(isInteractive: boolean): Promise<void> {
   if (!isInteractive || !hasTerminal()) return;
-  const { answerMs: waitMs } = mapLimits;
+  const { answerMs: waitMs } = messageLimits;
   const question = { text: "acme: run all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };
   if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
 }

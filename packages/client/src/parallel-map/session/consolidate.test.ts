@@ -2,16 +2,15 @@
 // when some are missing, differ in length, or are too large to be in memory together.
 
 import { join } from "node:path";
-import type { ResultShape } from "@acme/runs";
-import { linkResults } from "@acme/runs";
+import { linkResults, type ResultShape } from "@acme/runs";
 import { expect, test } from "vitest";
+import { consolidate } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { nextContainer } from "../fixtures/next-container.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { range } from "../inputs/ranges.js";
-import { consolidate } from "../status/upkeep.js";
 import { RunFolder } from "./run-folder.js";
 
 interface Made {

@@ -3,13 +3,13 @@ import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { file, inspectFile, writeFile } from "@acme/hdf5";
 import { readSerialized, resultLimits, tuple } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { expect, type TestContext, test } from "vitest";
-import { mapLimits } from "../../limits.js";
+import { consolidate, tidy } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { runHere } from "../fixtures/run-here.js";
 import { storageRules } from "../options/compute-options.js";
 import { describeRun } from "../status/describe-run.js";
-import { consolidate, tidy } from "../status/upkeep.js";
 
 const describeGroup = `
 def tree(node):
@@ -197,7 +197,7 @@ test("a linked container has a view, and is known to lack a file that is gone", 
 });
 
 test("of more files than a reader may open it has links, which never show NaN", async (context) => {
-  const values = Array.from({ length: mapLimits.viewFiles + 1 }, (_, k) => k);
+  const values = Array.from({ length: storageLimits.viewFiles + 1 }, (_, k) => k);
   const options = { container: "linked", resultShape: [null], fsync: false } as const;
   const { folder, container } = await runHere(values, options);
   const code = `

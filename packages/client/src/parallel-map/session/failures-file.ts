@@ -4,9 +4,9 @@
 import { writeFile } from "node:fs/promises";
 import type { RunPaths } from "@acme/runs";
 import { removeFile } from "@acme/runtime/files";
-import { mapLimits } from "../../limits.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { type FailureRecord, recordOf } from "../report/failure-text.js";
+import { messageLimits } from "../report/limits.js";
 
 export class FailuresFile {
   readonly #records: FailureRecord[] = [];
@@ -14,7 +14,7 @@ export class FailuresFile {
 
   add(failure: MapFailure): void {
     this.#failed += 1;
-    if (this.#records.length < mapLimits.failuresWritten) this.#records.push(recordOf(failure));
+    if (this.#records.length < messageLimits.failuresWritten) this.#records.push(recordOf(failure));
   }
 
   /** With nothing to tell, the file of an earlier session goes. */

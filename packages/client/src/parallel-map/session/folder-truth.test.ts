@@ -4,6 +4,7 @@ import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { readSerialized } from "@acme/runs";
 import { expect, test } from "vitest";
+import { consolidate, tidy } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { each } from "../inputs/markers.js";
@@ -11,7 +12,6 @@ import { linspace, range } from "../inputs/ranges.js";
 import { resumedOptions } from "../options/earlier-options.js";
 import { ParallelMap } from "../parallel-map.js";
 import { describeRun } from "../status/describe-run.js";
-import { consolidate, tidy } from "../status/upkeep.js";
 
 const filled = (i: number) => new Float64Array(5_000).fill(i + 1);
 

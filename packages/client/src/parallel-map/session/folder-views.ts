@@ -2,11 +2,11 @@
 // Knows nothing of the calls.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { type FolderSign, type FolderView, viewFolder } from "@acme/calls";
 import { internalKey } from "@acme/protocol";
 import { recordLimits } from "@acme/runs";
 import type { Client } from "../../client.js";
 import type { Future } from "../../future.js";
-import { type FolderSign, type FolderView, viewFolder } from "../calls/write-results.js";
 import { FolderNotSharedError } from "../errors/map-errors.js";
 
 /** What workers say of the folder of a run, once they have been asked. */

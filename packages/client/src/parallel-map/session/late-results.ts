@@ -2,6 +2,7 @@
 // Changes nothing.
 
 import { setTimeout as sleep } from "node:timers/promises";
+import { callLimits } from "@acme/calls";
 import {
   describeResult,
   forEachFile,
@@ -11,7 +12,7 @@ import {
   taskIdAt,
   type WrittenResult,
 } from "@acme/runs";
-import { mapLimits } from "../../limits.js";
+import { storageLimits } from "@acme/runs/limits";
 
 type Done = ReadonlyMap<number, unknown>;
 type OnResult = (index: number, result: WrittenResult) => void;
@@ -28,7 +29,7 @@ export async function collectLateResults(
 ): Promise<void> {
   const collect = known.rules.kind === "packed" ? collectFromPacks : collectFromFiles;
   for (let before = -1; before !== done.size; ) {
-    await sleep(mapLimits.cancelledMs);
+    await sleep(callLimits.cancelledMs);
     before = done.size;
     await collect(known, done, onResult);
   }
@@ -43,7 +44,7 @@ async function collectFromPacks(known: KnownRun, done: Done, onResult: OnResult)
 }
 
 async function collectFromFiles({ run, paths, calls }: KnownRun, done: Done, onResult: OnResult) {
-  const numbers = (run.count ?? mapLimits.callsOnDisk) + calls.removed.length;
+  const numbers = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
   const listing = await ResultListing.read(paths.written, paths.name, numbers);
   const late: [number, string][] = [];
   for (let at = 0; at < (run.count ?? listing.end); at++) {

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { writeFrames } from "@acme/runs";
 import { encodeValue } from "@acme/serialize";
 import { expect, test, vi } from "vitest";
+import { updateContainer } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
-import { updateContainer } from "../status/upkeep.js";
 import { RunFolder } from "./run-folder.js";
 
 const square = (x: number): number => x * x;

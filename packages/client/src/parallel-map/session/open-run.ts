@@ -27,7 +27,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { cleanUp, cleanUpIfEmpty, entriesIn, existsNow } from "@acme/runtime/files";
-import { takeOverDetached } from "../status/take-over.js";
+import { takeOverDetached } from "../control/take-over.js";
 import { defaultSizeNotes } from "./default-sizes.js";
 import {
   allCalls,

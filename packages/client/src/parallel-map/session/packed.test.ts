@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { findRun, RunState, readResults, tuple, verify } from "@acme/runs";
 import { appendLog, logPacksOf, PackedResults, PickledResult } from "@acme/runs/write";
 import { expect, test } from "vitest";
+import { tidy, updateContainer } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { manyFilesText } from "../report/file-count.js";
-import { tidy, updateContainer } from "../status/upkeep.js";
 import { RunFolder } from "./run-folder.js";
 
 const packed = { output: "packed" } as const;

@@ -1,5 +1,7 @@
 // Answers what Python asks about a map's folder before it computes or debugs that map.
 // Changes nothing in the folder.
+
+import { callEnvironment, seed31Of, seedOf } from "@acme/calls";
 import type { PickledFunction, StoredRequest, VariablesRequest } from "@acme/protocol";
 import {
   encodeInputs,
@@ -10,8 +12,6 @@ import {
   recordedName,
   taskIdAt,
 } from "@acme/runs";
-import { callEnvironment } from "../../python/slot-process.js";
-import { seed31Of, seedOf } from "../../seeds.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 import { compareInputs } from "../rerun/compare-inputs.js";
 import { pickledFunction } from "../rerun/pickled-map.js";

@@ -3,6 +3,7 @@
 
 import { randomInt, randomUUID } from "node:crypto";
 import { join } from "node:path";
+import { callLimits } from "@acme/calls";
 import {
   type CallState,
   describedRun,
@@ -30,10 +31,10 @@ import {
   schemaFor,
   storedRules,
 } from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
 import { existsNow } from "@acme/runtime/files";
 import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
-import { mapLimits } from "../../limits.js";
 import { pickledOf, pythonFacts, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { type MapPlan, storageRules } from "../options/compute-options.js";
@@ -111,7 +112,7 @@ export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk
 }
 
 async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
-  const listing = await ResultListing.read(payload, name, mapLimits.callsOnDisk);
+  const listing = await ResultListing.read(payload, name, storageLimits.callsOnDisk);
   const last = listing.fileOf(listing.end - 1);
   return last === undefined ? [] : [join(payload, last)];
 }
@@ -128,7 +129,7 @@ export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
     created: new Date().toISOString(),
     ...storedRules(rules),
     fsync: options.fsync ?? true,
-    seed: options.seed ?? randomInt(mapLimits.seeds),
+    seed: options.seed ?? randomInt(callLimits.seeds),
     code: [],
     inputs: encoded.facts,
   };

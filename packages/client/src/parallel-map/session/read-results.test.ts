@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { encodeMessage } from "@acme/protocol";
 import { columnNames, frameParts, readFields, readResults, recordLimits, tuple } from "@acme/runs";
 import { encodeValue } from "@acme/serialize";
+import { readTable } from "@acme/tables";
 import { describe, expect, test } from "vitest";
-import { readTable } from "../../table/read-table.js";
+import { tidy } from "../control/upkeep.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { shared } from "../inputs/markers.js";
-import { tidy } from "../status/upkeep.js";
 
 const unmeasured = { cpu_seconds: null, peak_bytes: null };
 const done = { status: "done", error: null, seconds: 1.5, host: "node7", ...unmeasured };

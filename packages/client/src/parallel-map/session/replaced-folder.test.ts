@@ -2,10 +2,9 @@
 // while its files are still being deleted.
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { type CallsReport, reportIn, writeResults } from "@acme/calls";
 import { isOwned, ResultFiles } from "@acme/runs";
 import { expect, test } from "vitest";
-import { type CallsReport, reportIn } from "../calls/make-calls.js";
-import { writeResults } from "../calls/write-results.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";

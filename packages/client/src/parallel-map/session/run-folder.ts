@@ -4,14 +4,16 @@
 
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { CallFacts, HashFiles } from "@acme/runs";
+import type { CallJob } from "@acme/calls";
 import {
   argumentColumns,
+  type CallFacts,
   type CallList,
   type ContainerContent,
   callsIn,
   dropCopied,
   FolderWatch,
+  type HashFiles,
   holdsSeveral,
   type Journal,
   makeRunFolder,
@@ -37,7 +39,6 @@ import {
 import { cleanUp, cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import type { CallJob } from "../calls/make-calls.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapPlan } from "../options/compute-options.js";

@@ -6,13 +6,13 @@ import { dirname, join } from "node:path";
 import { entryIn, writeFrames } from "@acme/runs";
 import { encodeValue } from "@acme/serialize";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { cancelRun, waitForRun } from "../control/end-run.js";
+import { tidy, updateContainer } from "../control/upkeep.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { debugCall } from "../run/debug-call.js";
 import { describeRun } from "../status/describe-run.js";
-import { cancelRun, waitForRun } from "../status/end-run.js";
 import { keptOf } from "../status/submission.js";
-import { tidy, updateContainer } from "../status/upkeep.js";
 
 let top: string;
 let out: string;

@@ -19,7 +19,7 @@ import {
   takenColumns,
   type WrittenResult,
 } from "@acme/runs";
-import { mapLimits } from "../../limits.js";
+import { storageLimits } from "@acme/runs/limits";
 import type { CallUsages } from "../report/call-usages.js";
 import { cleansUp, type OpenRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
@@ -70,7 +70,8 @@ export class SessionContainer {
       inputs,
       isLinked,
     };
-    const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
+    const hasGroups =
+      kind !== "serialized" && layout === null && count <= storageLimits.componentsHeld;
     const early = inputs && hasGroups && !isLinked ? new EarlyGroups(content) : undefined;
     const earlyFields = new EarlyFields(paths.payload, { copiesLarge: !isLinked });
     this.#content = { ...content, early, earlyFields };
@@ -120,7 +121,7 @@ export class SessionContainer {
     if (small === undefined) return withoutValues;
     if (this.#content.early?.add(index, written) === true) return withoutValues;
     for (const { values } of small.arrays) this.#elementsKept += values.length;
-    return this.#elementsKept <= mapLimits.elementsKept ? written : withoutValues;
+    return this.#elementsKept <= storageLimits.elementsKept ? written : withoutValues;
   }
 
   /** @returns whether it has the results of all calls, so that their files are not needed */

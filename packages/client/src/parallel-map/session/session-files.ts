@@ -3,6 +3,7 @@
 // meanwhile. Which results are valid is decided by plans.
 
 import { join } from "node:path";
+import { filesOf, hashFile, readDeclared, type WatchRules } from "@acme/calls";
 import {
   FileRecord,
   type FileStamp,
@@ -23,10 +24,7 @@ import {
 } from "@acme/runs";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
-import { filesOf, readDeclared } from "../../command/declared-files.js";
 import { pythonFacts } from "../../python/python-function.js";
-import type { WatchRules } from "../calls/call-watch.js";
-import { hashFile } from "../calls/hash-file.js";
 import { shownPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
 import { runsStoredModules } from "../rerun/python-files.js";

@@ -4,12 +4,12 @@ import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "no
 import { join } from "node:path";
 import { verify } from "@acme/runs";
 import { expect, test } from "vitest";
+import { consolidate, tidy, updateContainer } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
-import { consolidate, tidy, updateContainer } from "../status/upkeep.js";
 import { RunFolder } from "./run-folder.js";
 
 const square = (x: number): unknown => (x === 2 ? { not: "hdf5" } : x * x);

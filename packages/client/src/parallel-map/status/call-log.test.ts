@@ -1,9 +1,9 @@
 // The output and the error of one call, in runs that have ended and in one that is under way.
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { CurrentCall } from "@acme/calls";
 import { appendLog, logPacksOf } from "@acme/runs/write";
 import { expect, test } from "vitest";
-import { CurrentCall } from "../calls/current-call.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";

@@ -13,9 +13,10 @@ import {
   type WhichRun,
 } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
-import { detachLimits, followLimits } from "../../limits.js";
+import { detachLimits } from "../core/detach-limits.js";
 import { type FailureRecord, stackText } from "../report/failure-text.js";
 import { positionOfCall } from "./find-call.js";
+import { followLimits } from "./limits.js";
 import { type Request, read, readJson, requestPath } from "./records.js";
 import { hasEnded, statusOf } from "./status.js";
 import { submissionIn } from "./submission.js";

@@ -3,11 +3,11 @@ import { mkdirSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync }
 import { join } from "node:path";
 import { findRun } from "@acme/runs";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { runListLimits } from "../../limits.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { RunFolder } from "../session/run-folder.js";
+import { runListLimits } from "./limits.js";
 import { listRuns } from "./list-runs.js";
 import { liveRuns } from "./live-runs.js";
 import { indexedRuns, indexRun } from "./run-index.js";

@@ -14,7 +14,7 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { withSharedQueries } from "@acme/runtime";
-import { runListLimits } from "../../limits.js";
+import { runListLimits } from "./limits.js";
 import { read } from "./records.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
 import { type DetachedStatus, statusOf } from "./status.js";

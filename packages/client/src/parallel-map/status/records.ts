@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { cleanUp, readTextNow, removeFile, statNow } from "@acme/runtime/files";
 import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
+import { detachLimits } from "../core/detach-limits.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
 /** `detached.json` in the records of the run, written once by the submitter. */

@@ -2,13 +2,12 @@
 // Which process is working on a run is the job of `run-owner.ts`.
 
 import { execFileSync } from "node:child_process";
-import type { KnownRun } from "@acme/runs";
-import { codePath, recordLimits } from "@acme/runs";
+import { codePath, type KnownRun, recordLimits } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { entryAt } from "@acme/runtime/files";
 import { askUser, hasTerminal } from "../../ask-user.js";
-import { mapLimits } from "../../limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
+import { messageLimits } from "../report/limits.js";
 
 /**
  * The name of the first other user who owns one of these files. The file system is asked, because a
@@ -48,7 +47,7 @@ export async function confirmOthersCode(known: KnownRun, isInteractive: boolean)
   );
   if (isInteractive && hasTerminal()) {
     const text = `acme: execute the code of ${owner}, [y]es or [n]o?`;
-    const answer = await askUser({ text, answers: ["n", "y"], waitMs: mapLimits.answerMs });
+    const answer = await askUser({ text, answers: ["n", "y"], waitMs: messageLimits.answerMs });
     if (answer === "n") throw new OtherUsersRunError(folder, owner, "it was not resumed");
   }
   accepted.add(`${owner} ${records}`);

@@ -8,7 +8,7 @@ import { clustersFolder } from "@acme/credentials";
 import { publishBytes } from "@acme/hdf5";
 import { forEachFile, type KnownRun } from "@acme/runs";
 import { namesIn, removeFile, statCached } from "@acme/runtime/files";
-import { runListLimits } from "../../limits.js";
+import { runListLimits } from "./limits.js";
 
 export interface IndexedRun {
   /** Tells the run from a later one in the same folder. */

@@ -6,7 +6,7 @@ import { heartbeatOf } from "@acme/runs/heartbeat";
 import { providerNamed } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
-import { detachLimits } from "../../limits.js";
+import { detachLimits } from "../core/detach-limits.js";
 import { causeOfDeath, isAlive } from "../core/run-jobs.js";
 import { type RunWait, waitOf } from "./outlook.js";
 import {

@@ -1,7 +1,7 @@
 // When a job may take a detached run over, and when its coordinator leaves it or gives it up.
 // Pure: no files, no clock.
 import type { JobDemand, RunJob } from "../../../kept-cluster.js";
-import { detachLimits } from "../../../limits.js";
+import { detachLimits } from "../../core/detach-limits.js";
 import { isAlive } from "../../core/run-jobs.js";
 
 /**

@@ -1,6 +1,6 @@
 // The decisions of the process that each job of a detached run begins with. It keeps the job's worker running,
 // and starts a coordinator beside it whenever the run seems to have none. Pure: no files, no clock.
-import { detachLimits } from "../../../limits.js";
+import { detachLimits } from "../../core/detach-limits.js";
 
 /** How a process ended that was started to coordinate. */
 export type CoordinatorExit = "left" | "not-owner" | "crashed";

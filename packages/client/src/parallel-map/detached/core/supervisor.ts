@@ -1,7 +1,7 @@
 // The decisions of the background process of a run whose jobs coordinate. It submits the jobs that no coordinator
 // can, and ends a run that has no job left to do so. Pure: no files, no clock.
 import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js";
-import { detachLimits } from "../../../limits.js";
+import { detachLimits } from "../../core/detach-limits.js";
 import { causeOfDeath, isAlive } from "../../core/run-jobs.js";
 import type { RunEnd } from "../../status/records.js";
 import { givenUpText } from "./handover.js";

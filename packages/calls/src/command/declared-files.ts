@@ -1,0 +1,159 @@
+// The files that a call says it needs and makes: paths, folders and globs with places for inputs.
+// Checked where the call runs, since another host's NFS cache may not show a new file for a minute.
+
+import { createRequire } from "node:module";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import { AcmeError, ArgumentError } from "@acme/protocol";
+import { entriesIn, existsNow, statNow } from "@acme/runtime/files";
+import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
+
+/** Input and output files of each call: paths, folders or globs with placeholders, as `"data/{subject}.nii"`. */
+export interface DeclaredFilesOptions {
+  /** Files that each call reads. A missing one stops the map from starting; a changed one makes the call outdated. */
+  readonly needs?: string | readonly string[] | undefined;
+  /** Files that each call must write, or it fails. A deleted one makes the call outdated. */
+  readonly makes?: string | readonly string[] | undefined;
+}
+
+/** The same as templates; plain data, as it travels. */
+export interface DeclaredFiles {
+  readonly needs: readonly Template[];
+  readonly makes: readonly Template[];
+}
+
+/** One declaration, filled in for a call. */
+export interface FilePattern {
+  /** Absolute. */
+  readonly path: string;
+  /** Set if the declaration has wildcards; those in the inputs are escaped. */
+  readonly glob?: string;
+}
+
+/** Thrown when a file declared with `needs` is missing, or one declared with `makes` was not written. */
+export class DeclaredFileError extends AcmeError {
+  readonly code = "DECLARED_FILE";
+  /** The option that declared the file. */
+  readonly declaration: "needs" | "makes";
+  /** Path of the file. */
+  readonly path: string;
+
+  constructor(declaration: "needs" | "makes", path: string, message: string) {
+    super(message);
+    this.declaration = declaration;
+    this.path = path;
+  }
+}
+
+/** @returns undefined if nothing is declared @throws ArgumentError */
+export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | undefined {
+  const [needs = [], makes = []] = (["needs", "makes"] as const).map((name) => {
+    const paths = [options[name] ?? []].flat();
+    if (paths.every((path) => typeof path === "string" && path !== ""))
+      return paths.map(readTemplate);
+    throw new ArgumentError(`${name} is a path or a list of paths, as in "data/{subject}.nii"`);
+  });
+  return needs.length + makes.length === 0 ? undefined : { needs, makes };
+}
+
+/** A call, as far as its files depend on it. */
+export interface CallPlace {
+  readonly inputs: readonly unknown[];
+  readonly facts: CallFacts;
+  /** Where relative paths begin. */
+  readonly folder: string;
+}
+
+/** Declared here because the package's own types need those of picomatch, which users do not have. */
+interface Globbing {
+  escapePath(path: string): string;
+  globSync(
+    pattern: string,
+    options?: Partial<
+      Record<"absolute" | "onlyFiles" | "onlyDirectories" | "expandDirectories" | "dot", boolean>
+    >,
+  ): string[];
+}
+
+/** @internal Loaded when the first pattern is met, since most programs have none. */
+export const tinyglobby = (): Globbing =>
+  createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
+
+/** @throws CommandInputError for a place that no input fills */
+export function fillPatterns(templates: readonly Template[], call: CallPlace): FilePattern[] {
+  const { inputs, facts, folder } = call;
+  return templates.flatMap((template): FilePattern[] => {
+    const paths = fillWords(template, inputs, facts).map((path) => resolve(folder, path));
+    const isGlob = template.some((part) => typeof part === "string" && /[*?[{]/.test(part));
+    if (!isGlob) return paths.map((path) => ({ path }));
+    const { escapePath } = tinyglobby();
+    const parts = template.map((part) =>
+      typeof part === "string" ? part : escapePath(fillWords([part], inputs, facts).join("")),
+    );
+    return [{ path: paths[0] as string, glob: resolve(escapePath(folder), parts.join("")) }];
+  });
+}
+
+/** The files that a pattern stands for, sorted; undefined if there is nothing, not even a folder. */
+export function filesOf({ path, glob }: FilePattern): string[] | undefined {
+  if (existsNow(path)) return filesIn(path).sort();
+  if (glob === undefined) return undefined;
+  const how = { absolute: true, onlyFiles: false, expandDirectories: false };
+  const found = tinyglobby().globSync(glob, how);
+  return found.length === 0 ? undefined : [...new Set(found.flatMap(filesIn))].sort();
+}
+
+function filesIn(path: string): string[] {
+  const found = statNow(path);
+  if (!found?.isDirectory()) return found?.isFile() ? [path] : [];
+  return entriesIn(path).flatMap((entry) => {
+    const inner = join(path, entry.name);
+    // A link to a folder may lead in a circle.
+    const isLinkedFolder = entry.isSymbolicLink() && statNow(inner)?.isDirectory();
+    return isLinkedFolder ? [] : filesIn(inner);
+  });
+}
+
+/** Differs once one of the files has been written. */
+function stateOf(pattern: FilePattern): string | undefined {
+  const stats = filesOf(pattern)?.map(statNow);
+  return stats?.map((one) => `${one?.ino} ${one?.size} ${one?.ctimeMs}`).join();
+}
+
+/**
+ * Checks the files that a call needs. Call the returned function when it has ended without an error.
+ *
+ * @throws DeclaredFileError, CommandInputError
+ */
+export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace): () => void {
+  const missing = fillPatterns(needs, call).find((pattern) => filesOf(pattern) === undefined);
+  if (missing !== undefined) {
+    const text = `the call needs ${missing.path}, which does not exist on ${hostname()}`;
+    throw new DeclaredFileError("needs", missing.path, text);
+  }
+  const products = fillPatterns(makes, call);
+  const before = products.map(stateOf);
+  return () => checkProducts(products, before);
+}
+
+/**
+ * A product that the call has not touched may be half of what an interrupted attempt was writing.
+ *
+ * @param before - the state of each before the call, where it is known
+ * @throws DeclaredFileError
+ */
+export function checkProducts(
+  products: readonly FilePattern[],
+  before: readonly (string | undefined)[] = [],
+): void {
+  for (const [at, pattern] of products.entries()) {
+    const now = stateOf(pattern);
+    if (now !== undefined && (now === "" || now !== before[at])) continue;
+    const why =
+      now === undefined
+        ? `which does not exist on ${hostname()}: check the call's log, or correct the path`
+        : "which predates the call and may be incomplete: move it away, or let the call overwrite it";
+    const text = `the call ended without writing ${pattern.path}, ${why}`;
+    throw new DeclaredFileError("makes", pattern.path, text);
+  }
+}

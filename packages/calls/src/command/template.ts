@@ -1,0 +1,166 @@
+// Words with places for inputs: `-s {subject}`, `{0}`, `{2.path}`, `{files...}`. Read once, where
+// the command is made; filled where it runs. Values become texts here, and nothing is interpreted.
+
+import { ArgumentError } from "@acme/protocol";
+import { isList, isPlainObject } from "@acme/runtime/values";
+import { CommandInputError } from "./command-errors.js";
+import { kindOf, textOf } from "./value-text.js";
+
+/** A place for an input. */
+interface Place {
+  /** As it was written. */
+  readonly text: string;
+  /** Position of the input; null: whichever input has a field of that name. */
+  readonly at: number | null;
+  /** Fields on the way from there. */
+  readonly fields: readonly string[];
+  /** A list gives one word per entry. */
+  readonly isSpread: boolean;
+}
+
+/** One word: texts and places in turn. Plain data, as it travels. */
+export type Template = readonly (string | Place)[];
+
+const placePattern =
+  /^(?:(\d+)|([\p{L}_$][\p{L}\p{M}\p{N}_$]*))((?:\.[\p{L}\p{M}\p{N}_$]+)*)(\.\.\.)?$/u;
+
+/**
+ * Reads one word.
+ *
+ * @throws ArgumentError for a brace that belongs to no place and is not doubled
+ */
+export function readTemplate(word: string): Template {
+  if (word.includes("\0"))
+    throw new ArgumentError(`a command argument must not contain a NUL character: ${word}`);
+  const parts: (string | Place)[] = [];
+  let text = "";
+  for (let at = 0; at < word.length; at++) {
+    const char = word[at] as string;
+    if (char !== "{" && char !== "}") text += char;
+    else if (word[at + 1] === char) {
+      text += char;
+      at += 1;
+    } else {
+      const end = char === "{" ? word.indexOf("}", at) : -1;
+      const place = end < 0 ? undefined : readPlace(word.slice(at + 1, end));
+      if (place === undefined) throw badBrace(word);
+      if (text !== "") parts.push(text);
+      text = "";
+      parts.push(place);
+      at = end;
+    }
+  }
+  if (text !== "") parts.push(text);
+  if (parts.length > 1 && parts.some((part) => typeof part !== "string" && part.isSpread)) {
+    throw new ArgumentError(
+      `${word}: a placeholder with ... expands to several arguments, so it must stand alone`,
+    );
+  }
+  return parts;
+}
+
+/** As it was written. */
+export const templateText = (template: Template): string =>
+  template
+    .map((part) => (typeof part === "string" ? part.replaceAll(/[{}]/g, "$&$&") : part.text))
+    .join("");
+
+function readPlace(text: string): Place | undefined {
+  const match = placePattern.exec(text);
+  if (match === null) return undefined;
+  const [, position, name, rest = "", dots] = match;
+  const fields = rest.split(".").filter((field) => field !== "");
+  if (name !== undefined) fields.unshift(name);
+  const at = position === undefined ? null : Number(position);
+  return { text: `{${text}}`, at, fields, isSpread: dots !== undefined };
+}
+
+function badBrace(word: string): ArgumentError {
+  return new ArgumentError(
+    `${JSON.stringify(word)}: a placeholder is an input position, as {0}, or a ` +
+      "field name, as {subject}; for a literal brace write {{ or }}",
+  );
+}
+
+/** What a place may be filled with that no input has a field for. */
+export type CallFacts = Readonly<Record<(typeof factNames)[number], unknown>>;
+
+const factNames = ["taskId", "seed", "seed31", "attempt", "outputDir"] as const;
+const isFact = (name: string | undefined): name is (typeof factNames)[number] =>
+  factNames.some((fact) => fact === name);
+
+/** How many inputs a call must have at least. */
+export function inputsNeeded(templates: readonly Template[]): number {
+  const places = templates.flat().filter((part) => typeof part !== "string");
+  const least = ({ at, fields }: Place) => (at !== null ? at + 1 : isFact(fields[0]) ? 0 : 1);
+  return Math.max(0, ...places.map(least));
+}
+
+/**
+ * The words that a word becomes: one, or with `...` as many as its list has entries.
+ *
+ * @throws CommandInputError if an input is missing, or is nothing that a program could be given
+ */
+export function fillWords(
+  template: Template,
+  inputs: readonly unknown[],
+  facts?: CallFacts,
+): string[] {
+  const [only] = template;
+  if (template.length === 1 && typeof only === "object" && only.isSpread) {
+    const list = valueAt(only, inputs, facts);
+    if (isList(list)) return Array.from(list, (value) => textOf(value, only.text));
+    throw new CommandInputError(`${only.text} is ${kindOf(list)}, but ... needs a list`);
+  }
+  return [fillText(template, inputs, facts)];
+}
+
+/** The text that a word becomes. @throws CommandInputError */
+export function fillText(
+  template: Template,
+  inputs: readonly unknown[],
+  facts?: CallFacts,
+): string {
+  return template
+    .map((part) =>
+      typeof part === "string" ? part : textOf(valueAt(part, inputs, facts), part.text),
+    )
+    .join("");
+}
+
+function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): unknown {
+  const { at, fields, text } = place;
+  if (at !== null && at >= inputs.length) {
+    throw new CommandInputError(`${text} asks for input ${at}, but there are ${inputs.length}`);
+  }
+  const start = at === null ? withField(fields[0] as string, inputs, facts) : inputs[at];
+  let value = start;
+  for (const field of fields) {
+    const key = keyOf(value, field);
+    if (key === undefined) {
+      throw new CommandInputError(`${text}: there is no ${field} in ${kindOf(start)}`);
+    }
+    value = (value as Record<string, unknown>)[key];
+  }
+  return value;
+}
+
+/** The field of that name; `Age (years)`, as tables have it, is also called `Age_years`. */
+export function keyOf(value: unknown, name: string): string | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  if (Object.hasOwn(value, name)) return name;
+  const wordOf = (key: string) =>
+    key.replaceAll(/[^\p{L}\p{M}\p{N}_$]+/gu, "_").replaceAll(/^_|_$/g, "");
+  return isList(value) ? undefined : Object.keys(value).find((key) => wordOf(key) === name);
+}
+
+/** The last one, where options are. */
+function withField(name: string, inputs: readonly unknown[], facts?: CallFacts): unknown {
+  const found = inputs.findLast((input) => keyOf(input, name) !== undefined);
+  if (found !== undefined) return found;
+  if (facts !== undefined && isFact(name) && facts[name] !== undefined) return facts;
+  const names = inputs.flatMap((input) => (isPlainObject(input) ? Object.keys(input) : []));
+  const there =
+    names.length > 0 ? `there are ${names.join(", ")}` : "inputs without names are {0}, {1}, …";
+  throw new CommandInputError(`{${name}}: no input has a field of that name; ${there}`);
+}

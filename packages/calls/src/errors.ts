@@ -1,0 +1,62 @@
+// The errors with which a worker ends a call, whatever kind of function it runs.
+import { AcmeError } from "@acme/protocol";
+
+/** Thrown when a call exceeds its `timeLimitMs`. */
+export class CallTimeoutError extends AcmeError {
+  readonly code = "CALL_TIMEOUT";
+  /** The time limit that was exceeded, in milliseconds. */
+  readonly timeLimitMs: number;
+
+  constructor(timeLimitMs: number) {
+    super(
+      (spell) =>
+        `the call took longer than its time limit of ${timeLimitMs} ms: raise ${spell("timeLimitMs")}, ` +
+        "or check whether it hangs",
+    );
+    this.timeLimitMs = timeLimitMs;
+  }
+}
+
+/** A signal to the whole job may have cut a call short; a map runs it again, a few times. */
+export class CallInterruptedError extends AcmeError {
+  readonly code = "CALL_INTERRUPTED";
+  readonly signal: string;
+  /** Address of the worker. */
+  readonly worker: string;
+  readonly ranMs: number;
+
+  constructor(signal: string, worker = "", ranMs = 0) {
+    super(
+      `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
+        "time limit: if the call takes longer than a job may run, ask for a longer walltime",
+    );
+    this.signal = signal;
+    this.worker = worker;
+    this.ranMs = ranMs;
+  }
+}
+
+/** Thrown when a run stops because a script of its program was edited, and the edit was not undone in time. */
+export class ScriptEditedError extends AcmeError {
+  readonly code = "SCRIPT_EDITED";
+  /** Path of the file. */
+  readonly path: string;
+
+  constructor(path: string) {
+    super(
+      (spell) =>
+        `the run has stopped because ${path} was edited after the run was submitted: undo the edit and ` +
+        `resume the run, or resume it with ${spell("resume: { update: true }", "--update")} to compute ` +
+        `all calls with the new version; if the program writes this file, declare it with ${spell("makes", "--makes")}`,
+    );
+    this.path = path;
+  }
+}
+
+/** SIGKILL is how kernels, batch systems and our nannies end what takes too much memory; a shell reports it as 137. */
+export function isOutOfMemory(error: Error): boolean {
+  const { code, signal, exitCode, death, limit } = error as Error & Record<string, unknown>;
+  if (code === "COMMAND_FAILED") return signal === "SIGKILL" || exitCode === 137;
+  if (code === "PYTHON_CRASHED") return error.message.includes("SIGKILL");
+  return limit === "memory" || death === "memory" || death === "killed";
+}

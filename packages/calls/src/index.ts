@@ -1,0 +1,63 @@
+// The code that makes calls on a worker: of JavaScript functions, Python functions and programs.
+export type { CallShare } from "./call-variables.js";
+export { runAttachedProgram } from "./command/attached-program.js";
+export {
+  CommandFailedError,
+  CommandInputError,
+  CommandOutputError,
+  CommandStartError,
+  CommandTimeoutError,
+  programLimits,
+} from "./command/command-errors.js";
+export {
+  DeclaredFileError,
+  type DeclaredFilesOptions,
+  type FilePattern,
+  filesOf,
+  fillPatterns,
+  readDeclared,
+  tinyglobby,
+} from "./command/declared-files.js";
+export { guardProgram, isGroupThere } from "./command/process-group.js";
+export {
+  type CommandOutput,
+  type CommandSpec,
+  type CommandValues,
+  commandOutputs,
+} from "./command/program-result.js";
+export { runCommand } from "./command/run-command.js";
+export { give } from "./command/start-program.js";
+export {
+  type CallFacts,
+  fillText,
+  fillWords,
+  inputsNeeded,
+  keyOf,
+  readTemplate,
+  type Template,
+  templateText,
+} from "./command/template.js";
+export { UsageMeter } from "./command/usage-meter.js";
+export { textOf } from "./command/value-text.js";
+export {
+  CallInterruptedError,
+  CallTimeoutError,
+  isOutOfMemory,
+  ScriptEditedError,
+} from "./errors.js";
+export { callLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
+export { awaitResult } from "./map/call-once.js";
+export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
+export type { WatchRules } from "./map/call-watch.js";
+export { type CallsReport, type Measured, reportIn, type Whereabouts } from "./map/calls-report.js";
+export { type ContextRules, CurrentCall } from "./map/current-call.js";
+export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
+export { hashFile } from "./map/hash-file.js";
+export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
+export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
+export { callAttachedPython } from "./python/attached-python.js";
+export type { PythonResult } from "./python/python-result.js";
+export { callPython, renewPython, startPython } from "./python/run-python.js";
+export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/slot-process.js";
+export { seed31Of, seedOf } from "./seeds.js";
+export { getTaskContext, programContext, type TaskContext } from "./task-context.js";

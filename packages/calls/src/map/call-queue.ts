@@ -1,0 +1,128 @@
+// The calls of a task that have not begun. A Python process takes several of them at once as a batch, and
+// runs ahead while the task handles their answers one by one.
+import { assembleArguments, type CallLayout } from "@acme/runs/write";
+import { type DeclaredFiles, watchDeclared } from "../command/declared-files.js";
+import type { BatchLimits, BatchSource } from "../task-context.js";
+import type { TaskWatch } from "./call-watch.js";
+import type { CurrentCall } from "./current-call.js";
+
+export type CallRow = readonly [index: number, ...own: unknown[]];
+
+/** What the calls of a task have in common. */
+export interface QueueRules {
+  readonly layout: CallLayout;
+  readonly shared: readonly unknown[];
+  readonly declared: (DeclaredFiles & { readonly folder: string }) | undefined;
+  readonly watch: TaskWatch | undefined;
+  /** Returns what an earlier attempt has stored, or a promise of that; undefined if there is nothing. */
+  find(index: number): unknown;
+  contextOf(index: number): CurrentCall;
+  /** How long the task may still run, and how much it may still return. */
+  remaining(): BatchLimits;
+}
+
+/** A call whose preparation is done once, either in its turn or when it joins a batch. */
+export class QueuedCall {
+  readonly context: CurrentCall;
+  readonly own: readonly unknown[];
+  inputs: readonly unknown[] = [];
+  /** Throws unless the call has made its declared files. */
+  checkMade: (() => void) | undefined;
+  readonly #rules: QueueRules;
+  #stored: { readonly value: unknown } | undefined;
+  #isPrepared = false;
+
+  constructor([index, ...own]: CallRow, rules: QueueRules) {
+    this.context = rules.contextOf(index);
+    this.own = own;
+    this.#rules = rules;
+  }
+
+  find(): unknown {
+    this.#stored ??= { value: this.#rules.find(this.context.taskId) };
+    return this.#stored.value;
+  }
+
+  /** @throws DeclaredFileError if a file that the call needs is missing */
+  prepare(): void {
+    if (this.#isPrepared) return;
+    const { layout, shared, declared, watch } = this.#rules;
+    this.inputs = assembleArguments(layout, [...this.own, ...shared]);
+    const place = { inputs: this.inputs, facts: this.context };
+    this.checkMade = declared && watchDeclared(declared, { ...place, folder: declared.folder });
+    this.context.files = watch?.begin(this.context.taskId, place, this.own);
+    this.#isPrepared = true;
+  }
+}
+
+export class CallQueue implements BatchSource {
+  stop: BatchSource["stop"];
+  wasCutShort = false;
+  readonly #rows: readonly CallRow[];
+  readonly #rules: QueueRules;
+  /** The calls after the current one that have been prepared, by position. */
+  readonly #ahead = new Map<number, QueuedCall>();
+  #current: QueuedCall | undefined;
+  #position = 0;
+
+  constructor(rows: readonly CallRow[], rules: QueueRules) {
+    this.#rows = rows;
+    this.#rules = rules;
+  }
+
+  /** Makes the call at a position the current one. Taking it again starts it afresh. */
+  take(position: number): QueuedCall {
+    const call = this.#callAt(position);
+    this.#ahead.delete(position);
+    this.#current = call;
+    this.#position = position;
+    call.context.batch = this;
+    return call;
+  }
+
+  get limits(): BatchLimits {
+    return this.#rules.remaining();
+  }
+
+  following(most: number): QueuedCall[] {
+    const calls: QueuedCall[] = [];
+    const files = new Set<string>();
+    this.#current?.context.files?.startInBatch(files);
+    for (let at = this.#position + 1; at < this.#rows.length && calls.length < most; at++) {
+      const call = this.#callAt(at);
+      this.#ahead.set(at, call);
+      if (!joinsBatch(call, files)) break;
+      calls.push(call);
+    }
+    return calls;
+  }
+
+  /** Stops a batch that is still running, or else records that the remaining calls have not started. */
+  async close(): Promise<void> {
+    if (this.stop !== undefined) await this.stop();
+    else if (!this.wasCutShort) {
+      for (const { context } of this.#ahead.values()) context.files?.withdraw();
+    }
+  }
+
+  #callAt(position: number): QueuedCall {
+    return (
+      this.#ahead.get(position) ?? new QueuedCall(this.#rows[position] as CallRow, this.#rules)
+    );
+  }
+}
+
+/** A call that cannot join is dealt with in its own turn, where an error is charged to it. */
+function joinsBatch(call: QueuedCall, files: Set<string>): boolean {
+  try {
+    const found = call.find();
+    if (found !== undefined) {
+      Promise.resolve(found).catch(() => {});
+      return false;
+    }
+    call.prepare();
+    return call.context.files?.startInBatch(files) ?? true;
+  } catch {
+    return false;
+  }
+}

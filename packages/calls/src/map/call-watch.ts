@@ -1,0 +1,229 @@
+// Records on a worker what the calls of a task do with files: which versions of the files that they name they
+// start from, which of those they write, and what Python has opened. The lines are on the disk before the
+// results are. What they mean for a result is decided by the next plan.
+import { join } from "node:path";
+import {
+  appendObserved,
+  type FileRead,
+  type FileStamp,
+  type FilesLine,
+  filesInFolder,
+  hasSameSizeAndTime,
+  type ObservedLine,
+  rerunLimits,
+  stampFrom,
+  stampOf,
+  statOf,
+} from "@acme/runs/write";
+import { definedOnly, getOrInsert } from "@acme/runtime/values";
+import { type CallPlace, type DeclaredFiles, fillPatterns } from "../command/declared-files.js";
+import type { CommandSpec } from "../command/program-result.js";
+import type { CallFiles, ObservedFiles, ObservedProcess } from "../task-context.js";
+import { commandLine, filesNamedBy } from "./call-paths.js";
+import { FreshFiles } from "./fresh-files.js";
+import { LastingFiles } from "./lasting-files.js";
+
+/** What the calls of a plan watch. */
+export interface WatchRules {
+  /** Where the lines go. */
+  readonly folder: string;
+  /** How the paths of the run's own results begin, which are never its input. */
+  readonly results: readonly string[];
+  readonly revision: number;
+  readonly syncs: boolean;
+  /** The run has results that these calls replace. */
+  readonly replaces: boolean;
+  /** Where relative paths begin. */
+  readonly cwd: string;
+  /** When the plan looked at the files. */
+  readonly lookedMs: number;
+  /** Files that all calls name, and the folders that a call looks into if it names them. */
+  readonly shared: readonly string[];
+  readonly folders: ReadonlySet<string>;
+  /** The hashes of the modules whose stored texts run. */
+  readonly sources: ReadonlyMap<string, string>;
+  readonly command: CommandSpec | undefined;
+  readonly needs: DeclaredFiles["needs"];
+}
+
+/** Undefined where there is nothing; `folder` for one that is not looked into. */
+type Look = Map<string, FileStamp | "folder" | undefined>;
+
+const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
+const lastingOf = new WeakMap<ObservedProcess, LastingFiles>();
+
+/** The calls of one task. */
+export class TaskWatch {
+  readonly #rules: WatchRules;
+  #waiting: ObservedLine[] = [];
+
+  constructor(rules: WatchRules) {
+    this.#rules = rules;
+  }
+
+  /** @param own - those of its values that other calls do not share */
+  begin(id: number, call: Omit<CallPlace, "folder">, own: readonly unknown[]): CallWatch {
+    const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, own);
+    return new CallWatch(this.#rules, { id, paths, own }, (line) => this.#waiting.push(line));
+  }
+
+  #pathsOf(call: CallPlace, own: readonly unknown[]): Set<string> {
+    const { shared, command, needs } = this.#rules;
+    const paths = new Set(shared);
+    const line = command && commandLine(command, call);
+    const { values = command ? [] : own, folder = call.folder } = line ?? {};
+    // What does not exist yet may be an output.
+    const isThere = (path: string) => paths.add(path) && statOf(path) !== undefined;
+    for (const value of values) filesNamedBy(value, folder, isThere);
+    const ofCommand = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
+    for (const { path } of [...ofCommand, ...fillPatterns(needs, call)]) paths.add(path);
+    return paths;
+  }
+
+  /** Call it before the results are published. @throws errors of the file system */
+  flush(): void {
+    const lines = this.#waiting;
+    this.#waiting = [];
+    if (lines.length > 0) appendObserved(this.#rules.folder, lines, this.#rules);
+  }
+}
+
+interface WatchedCall {
+  readonly id: number;
+  readonly paths: ReadonlySet<string>;
+  readonly own: readonly unknown[];
+}
+
+/** One attempt of a call. */
+export class CallWatch implements CallFiles {
+  readonly #rules: WatchRules;
+  readonly #call: WatchedCall;
+  readonly #record: (line: ObservedLine) => void;
+  /** Undefined until the call starts. */
+  #before: Look | undefined;
+  /** Of its last Python process; a call that runs out of memory gets a second one. */
+  #python: Partial<FilesLine> = {};
+  #wroteNothing = false;
+
+  constructor(rules: WatchRules, call: WatchedCall, record: (line: ObservedLine) => void) {
+    this.#rules = rules;
+    this.#call = call;
+    this.#record = record;
+  }
+
+  start(look?: Look): void {
+    const { folder, revision, replaces } = this.#rules;
+    if (this.#before !== undefined) return;
+    // At once: the call may be killed, or its node lost, when it has half rewritten its outputs.
+    const line = { state: "started", i: this.#call.id, revision } as const;
+    if (replaces) appendObserved(folder, [line], { syncs: false });
+    this.#before = look ?? this.#look();
+  }
+
+  /**
+   * Starts the call ahead of its turn, unless it names a file that another call of the batch names. One edit of
+   * that file would seem to have happened during all of them, as if they wrote it.
+   *
+   * @param files - those of the batch so far, to which this call's are added
+   */
+  startInBatch(files: Set<string>): boolean {
+    const look = this.#before ?? this.#look();
+    const own = [...look].flatMap(([path, stamp]) => (typeof stamp === "object" ? path : []));
+    if (own.some((path) => files.has(path))) return false;
+    for (const path of own) files.add(path);
+    this.start(look);
+    return true;
+  }
+
+  /** Its batch has ended before it, so its earlier outputs are as they were. */
+  withdraw(): void {
+    const { revision, replaces } = this.#rules;
+    if (this.#before && replaces) this.#record({ state: "untouched", i: this.#call.id, revision });
+  }
+
+  #look(): Look {
+    const look: Look = new Map();
+    for (const path of this.#call.paths) {
+      const found = statOf(path);
+      look.set(
+        path,
+        found?.isFile() ? stampFrom(path, found) : found?.isDirectory() ? "folder" : undefined,
+      );
+      for (const name of (this.#rules.folders.has(path) && filesInFolder(path)) || []) {
+        look.set(join(path, name), stampOf(join(path, name)));
+      }
+    }
+    return look;
+  }
+
+  observe(process: ObservedProcess, seen: ObservedFiles): void {
+    const { cwd, sources, results } = this.#rules;
+    const files = getOrInsert(lastingOf, process, () => new LastingFiles(cwd));
+    const others = seen.reads.filter(({ path }) => !results.some((one) => path.startsWith(one)));
+    const freshFiles = getOrInsert(freshOf, process, () => new FreshFiles());
+    const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
+    const opened = inputs.map(({ path, stamp }): FileRead => [path, stamp]);
+    const { reads, lasting } = seen.isImport
+      ? { reads: [], lasting: files.addLasting(opened) }
+      : files.addCall(opened, this.#call.own, seen.caches);
+    const modules = seen.modules.flatMap(([path, sha256 = sources.get(path)]) =>
+      sha256 === undefined ? [] : [[path, sha256] as const],
+    );
+    const line = {
+      process: files.hasAny ? process.id : undefined,
+      environment: seen.environment,
+      ...nonEmpty({ reads, lasting, modules, wrote: seen.writes }),
+      ...nonEmpty({ changed: inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])) }),
+    };
+    // An import belongs to no call: what it has opened counts whatever becomes of this one.
+    if (seen.isImport) this.#recordFiles("failed", definedOnly(line));
+    else {
+      this.#recordFiles("failed", this.#python);
+      this.#wroteNothing = seen.wroteNothing && !("reads" in this.#python);
+      this.#python = definedOnly(line);
+    }
+  }
+
+  /** @param hasSucceeded - it has returned a result, which is about to be stored */
+  end(hasSucceeded: boolean): void {
+    const before = this.#before;
+    this.#before = undefined;
+    if (before === undefined) return;
+    const { revision, replaces } = this.#rules;
+    const { changed, ...others } = before.size === 0 ? {} : this.#compare(before, this.#look());
+    const all = [...new Set([...(changed ?? []), ...(this.#python.changed ?? [])])];
+    const files = { ...this.#python, ...others, ...nonEmpty({ changed: all }) };
+    this.#recordFiles(hasSucceeded ? "succeeded" : "failed", files);
+    if (!hasSucceeded && replaces && this.#wroteNothing) {
+      this.#record({ state: "untouched", i: this.#call.id, revision });
+    }
+  }
+
+  #compare(before: Look, after: Look): Partial<FilesLine> {
+    const sinceMs = this.#rules.lookedMs - rerunLimits.clockSkewMs;
+    const named: FileRead[] = [];
+    const changed: string[] = [];
+    for (const [path, stamp] of before) {
+      if (typeof stamp !== "object") continue;
+      const now = after.get(path);
+      const isSame =
+        typeof now === "object" && hasSameSizeAndTime(stamp, now) && stamp.ino === now.ino;
+      if (!isSame) changed.push(path);
+      // Of an older file the plan has the version, and so nothing has to be written for most calls.
+      if (this.#call.paths.has(path) && (stamp.ctimeMs ?? 0) >= sinceMs) named.push([path, stamp]);
+    }
+    const appeared = [...after].flatMap(([path, now]) => (now && !before.get(path) ? path : []));
+    return nonEmpty({ named, changed, appeared });
+  }
+
+  #recordFiles(state: FilesLine["state"], files: Partial<FilesLine>): void {
+    const { revision, cwd } = this.#rules;
+    if (Object.keys(files).length === 0) return;
+    this.#record({ ...files, state, i: this.#call.id, revision, cwd });
+  }
+}
+
+function nonEmpty<T extends Record<string, readonly unknown[]>>(lists: T): Partial<T> {
+  const entries = Object.entries(lists).filter(([, list]) => list.length > 0);
+  return Object.fromEntries(entries) as Partial<T>;
+}

@@ -1,0 +1,139 @@
+// Notices that a script of a program is not the one that was submitted, and keeps calls from running it.
+// Scripts cannot be copied as modules are: they find their neighbours, and are found, by their paths.
+// Does not know which files are scripts, nor what becomes of a run whose script stays edited.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type FileStamp,
+  hasSameSizeAndTime,
+  isUntouched,
+  rerunLimits,
+  stampOf,
+  statOf,
+} from "@acme/runs/write";
+import { orElse } from "@acme/runtime/values";
+import { ScriptEditedError } from "../errors.js";
+import { scriptLimits } from "../limits.js";
+
+/** The scripts of a program as they were submitted. */
+export interface SubmittedScripts {
+  readonly files: readonly (readonly [path: string, FileStamp])[];
+  /** The folder of the project, and when its files were looked at. */
+  readonly cwd: string;
+  readonly lookedMs: number;
+  /** For how long calls wait for an edit to be undone. */
+  readonly waitMs: number;
+}
+
+const stickyBit = 0o1000;
+const executableBits = 0o111;
+
+/** Scripts that the calls of a run have turned out to save themselves, with the time of its submission. */
+const savedByProgram = new Set<string>();
+
+/** Looks at the scripts again and again: for the calls of one task, or for a whole run. */
+export class ScriptWatch {
+  readonly #submitted: SubmittedScripts;
+  /** The last stamp with which each file had its submitted content. */
+  readonly #verified: Map<string, FileStamp>;
+  /** As they were when the running call began. */
+  #atStart: (FileStamp | undefined)[] = [];
+  #hasOverlapped = false;
+  /** Attempts in a row during which a script was saved, and was the submitted one afterwards. */
+  #savedTimes = 0;
+
+  constructor(submitted: SubmittedScripts) {
+    this.#submitted = submitted;
+    this.#verified = new Map(submitted.files);
+  }
+
+  /** The first script that differs now. One that was only touched or saved again is the same. */
+  edited(stamps = this.#stamps()): string | undefined {
+    const { files } = this.#submitted;
+    return files.find(([path, before], at) => !this.#isSame(path, before, stamps[at]))?.[0];
+  }
+
+  #stamps(): (FileStamp | undefined)[] {
+    return this.#submitted.files.map(([path]) => stampOf(path));
+  }
+
+  #isSame(path: string, before: FileStamp, now: FileStamp | undefined): boolean {
+    if (isUntouched(this.#verified.get(path) as FileStamp, now)) return true;
+    if (now === undefined || now.bytes !== before.bytes) return this.#isOfThisHost(path, now);
+    const isSame =
+      before.sha256 === undefined
+        ? hasSameSizeAndTime(before, now)
+        : orElse(() => hash("sha256", readFileSync(path)), "") === before.sha256;
+    if (isSame) this.#verified.set(path, now);
+    return isSame || this.#isOfThisHost(path, now);
+  }
+
+  /** Nodes may have another `/usr/bin/python3`, or lack a program: that is no edit, and waiting is no help. */
+  #isOfThisHost(path: string, now: FileStamp | undefined): boolean {
+    const { cwd, lookedMs } = this.#submitted;
+    if (path.startsWith(`${cwd}/`)) return false;
+    const sinceMs = lookedMs - rerunLimits.clockSkewMs;
+    if (now !== undefined) return (now.ctimeMs ?? 0) < sinceMs;
+    let folder = dirname(path);
+    while (statOf(folder) === undefined && folder !== dirname(folder)) folder = dirname(folder);
+    // Removing a file changes its folder; folders such as /tmp change all the time.
+    const { mtimeMs = 0, mode = 0 } = statOf(folder) ?? {};
+    return mtimeMs < sinceMs || (mode & stickyBit) !== 0;
+  }
+
+  /**
+   * Resolves when a call may begin.
+   *
+   * @param beforeWaiting - is called if that is not at once
+   * @throws ScriptEditedError if the edit is not undone in time; the reason of the signal
+   */
+  async begin(signal: AbortSignal | undefined, beforeWaiting: () => Promise<void>): Promise<void> {
+    const untilMs = performance.now() + this.#submitted.waitMs;
+    this.#hasOverlapped = false;
+    for (let looks = 0; ; looks++) {
+      signal?.throwIfAborted();
+      this.#atStart = this.#stamps();
+      const path = this.edited(this.#atStart);
+      if (path === undefined) return;
+      if (performance.now() >= untilMs) throw new ScriptEditedError(path);
+      if (looks === 0) await beforeWaiting();
+      await sleep(scriptLimits.lookMs, undefined, { signal });
+    }
+  }
+
+  /**
+   * Whether the call that has just ended may have run edited code. A script that was saved meanwhile and is
+   * the same now may have been edited and restored: to know, every worker would have to poll the file server.
+   */
+  hasOverlapped(call: { warn(text: string): void }): boolean {
+    if (this.#hasOverlapped) return true;
+    const { files, lookedMs } = this.#submitted;
+    const stamps = this.#stamps();
+    const saved = files.flatMap(([path], at) => {
+      const isOwn = savedByProgram.has(`${lookedMs} ${path}`);
+      return !isOwn && wasSaved(path, this.#atStart[at], stamps[at]) ? path : [];
+    });
+    const isEdited = this.edited(stamps) !== undefined;
+    this.#savedTimes = isEdited || saved.length === 0 ? 0 : this.#savedTimes + 1;
+    if (this.#savedTimes > scriptLimits.repeatsAfterSaving) {
+      this.#savedTimes = 0;
+      for (const path of saved) savedByProgram.add(`${lookedMs} ${path}`);
+      call.warn(`the program seems to save ${saved[0]} itself: a brief edit of it goes unnoticed`);
+    }
+    this.#hasOverlapped = isEdited || this.#savedTimes > 0;
+    return this.#hasOverlapped;
+  }
+}
+
+function wasSaved(
+  path: string,
+  before: FileStamp | undefined,
+  now: FileStamp | undefined,
+): boolean {
+  if (before === undefined || now === undefined) return before !== now;
+  if (!hasSameSizeAndTime(before, now) || before.ino !== now.ino) return true;
+  // Moving a file away and back changes only this time, and so does the `chmod +x` of many programs.
+  return before.ctimeMs !== now.ctimeMs && ((statOf(path)?.mode ?? 0) & executableBits) === 0;
+}

@@ -1,0 +1,159 @@
+// Decides for which later calls of a Python process a file counts that one call has opened. With
+// `lru_cache` or lazy loading they use its content without opening it again. When in doubt, it counts.
+// Reads no files.
+import { extname } from "node:path";
+import { type FileRead, rerunLimits } from "@acme/runs/write";
+import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import type { ObservedFiles } from "../task-context.js";
+
+type Caches = NonNullable<ObservedFiles["caches"]>;
+
+/** The values that tell a call from the others, as texts. */
+type InputTexts = ReadonlySet<string>;
+
+function inputTexts(own: readonly unknown[]): InputTexts {
+  const texts = new Set<string>();
+  const add = (value: unknown, depth: number): void => {
+    const isNumber = typeof value === "number" || typeof value === "bigint" || isWholeFloat(value);
+    const isShortText = typeof value === "string" && value.length <= rerunLimits.pathChars;
+    if (isNumber || (isShortText && value !== "")) texts.add(String(value));
+    else if (depth < rerunLimits.argumentDepth && (Array.isArray(value) || isPlainObject(value))) {
+      const keys = Array.isArray(value) ? value.slice(0, rerunLimits.entriesWithoutFile) : value;
+      for (const inner of Object.values(keys)) add(inner, depth + 1);
+    }
+  };
+  for (const value of own) add(value, 0);
+  return texts;
+}
+
+/** Whether a path has a value as a whole word, or a number also with leading zeros or glued to letters. */
+function names(path: string, text: string): boolean {
+  const value = text.replace(/^\.\//, "").replace(/\/$/, "");
+  const isNumber = /^-?\d+(?:\.\d+)?$/.test(value);
+  const [before, after] = isNumber
+    ? [/(?:[1-9]|\d\.)0*$/, /^(?:\d|\.0*[1-9])/]
+    : [/[a-z\d]$/i, /^[a-z\d]/i];
+  for (let at = path.indexOf(value); at >= 0 && value !== ""; at = path.indexOf(value, at + 1)) {
+    if (!before.test(path.slice(0, at)) && !after.test(path.slice(at + value.length))) return true;
+  }
+  return false;
+}
+
+/** A file whose path names values of the call that opened it. */
+interface NamedFile {
+  readonly read: FileRead;
+  readonly values: readonly string[];
+}
+
+/** Any argument may have a value: a function of a pair loads both of its subjects through one cache. */
+const fits = ({ values }: NamedFile, texts: InputTexts): boolean =>
+  values.every((text) => texts.has(text));
+
+/** What one call depends on, besides the lasting files of earlier calls. */
+interface CountedFiles {
+  readonly reads: readonly FileRead[];
+  /** They count for this call and for all later ones. */
+  readonly lasting: readonly FileRead[];
+}
+
+export class LastingFiles {
+  readonly #cwd: string;
+  /** The versions that count for all later calls. */
+  readonly #lasting = new Set<string>();
+  /** By one of the values that they name. */
+  readonly #named = new Map<string, NamedFile[]>();
+  /** Those of the first call, until another call shows whether their names were a coincidence. */
+  #unconfirmed: readonly NamedFile[] | undefined;
+
+  /** By `lru_cache`: the files in it that do not count for all calls yet, by their paths. */
+  readonly #cached = new Map<number, Map<string, FileRead>>();
+
+  constructor(cwd: string) {
+    this.#cwd = cwd;
+  }
+
+  get hasAny(): boolean {
+    return this.#lasting.size > 0;
+  }
+
+  /** The new ones among files that count for all calls, as those that an import has opened. */
+  addLasting(reads: readonly FileRead[]): FileRead[] {
+    return reads.filter((read) => {
+      const key = JSON.stringify(read);
+      return !this.#lasting.has(key) && this.#lasting.add(key);
+    });
+  }
+
+  /** @param opened - by this call */
+  addCall(opened: readonly FileRead[], own: readonly unknown[], caches: Caches = []): CountedFiles {
+    if (opened.length === 0 && this.#named.size === 0) return { reads: [], lasting: [] };
+    const texts = inputTexts(own);
+    const files = opened.map((read) => this.#namedFile(read, texts));
+    const paths = new Set(opened.map(([path]) => path));
+    const earlier = [...texts]
+      .flatMap((text) => this.#named.get(text) ?? [])
+      .filter((file) => fits(file, texts));
+    const inherited = earlier.filter(({ read: [path] }) => !paths.has(path));
+    const known = new Set(earlier.map(({ read }) => JSON.stringify(read)));
+    const shared = this.#coincidences([...files, ...earlier], texts);
+    for (const file of files.filter(({ read }) => !known.has(JSON.stringify(read)))) {
+      if (!this.#remember(file)) shared.push(file);
+    }
+    const named = files.filter(({ values }) => values.length > 0);
+    if (named.length > 0) this.#unconfirmed ??= named;
+    const inheritedReads = inherited.map(({ read }) => read);
+    const ofCaches = caches.flatMap((cache) => this.#unexplained(cache, opened, inheritedReads));
+    return {
+      reads: [...opened, ...inheritedReads],
+      lasting: this.addLasting([...shared.map(({ read }) => read), ...ofCaches]),
+    };
+  }
+
+  /**
+   * The files that a cache held before this call, if it had more hits than the call's own values explain. The
+   * call has then used the file of another input, such as a reference subject or the day before.
+   */
+  #unexplained(
+    { id, hits, paths }: Caches[number],
+    opened: readonly FileRead[],
+    inherited: readonly FileRead[],
+  ): FileRead[] {
+    const held = getOrInsert(this.#cached, id, () => new Map<string, FileRead>());
+    const isExplained = hits <= inherited.filter(([path]) => held.has(path)).length;
+    const doubtful = isExplained ? [] : [...held.values()];
+    if (!isExplained) held.clear();
+    const added = new Set(paths);
+    for (const read of opened) if (added.has(read[0])) held.set(read[0], read);
+    return doubtful;
+  }
+
+  #namedFile(read: FileRead, texts: InputTexts): NamedFile {
+    const [path] = read;
+    const near = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
+    const values = [...texts].filter((text) => {
+      // The digit of `.h5` or `.mp3` is no input.
+      const place = text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
+      return names(text.startsWith("/") ? path : place, text);
+    });
+    return { read, values };
+  }
+
+  /** `weights_0.npy` is not the file of input 0 if the call with input 1 has no file of its own like it. */
+  #coincidences(ofCall: readonly NamedFile[], texts: InputTexts): NamedFile[] {
+    const tested = (this.#unconfirmed ?? []).filter((file) => !fits(file, texts));
+    if (tested.length === 0) return [];
+    this.#unconfirmed = this.#unconfirmed?.filter((file) => fits(file, texts));
+    const kindOf = ({ read: [path] }: NamedFile) => extname(path);
+    const kinds = new Set(ofCall.filter(({ values }) => values.length > 0).map(kindOf));
+    return tested.filter((file) => !kinds.has(kindOf(file)));
+  }
+
+  /** @returns false if it names no value, or only those that many files name */
+  #remember(file: NamedFile): boolean {
+    const sizeOf = (text: string) => this.#named.get(text)?.length ?? 0;
+    const [text] = file.values.toSorted((a, b) => sizeOf(a) - sizeOf(b));
+    if (text === undefined || sizeOf(text) >= rerunLimits.filesPerValue) return false;
+    addTo(this.#named, text, file);
+    return true;
+  }
+}

@@ -1,0 +1,38 @@
+// Makes one call of a Python function in a process that has the user's terminal, for `acme debug`.
+// The function is loaded and called as on a worker; nothing watches its time or memory.
+import { CallProcess } from "@acme/python";
+import { onAbort } from "@acme/runtime";
+import { programLimits } from "../command/command-errors.js";
+import { programContext } from "../task-context.js";
+import type { PythonResult } from "./python-result.js";
+import { type PythonSpec, pythonCall } from "./slot-process.js";
+
+/**
+ * @param stop - ends the process
+ * @returns the `repr` of the value
+ * @throws PythonException once the user has left the debugger; PythonCrashError, PythonValueError
+ */
+export async function callAttachedPython(
+  spec: PythonSpec,
+  inputs: readonly unknown[],
+  stop: AbortSignal,
+): Promise<string> {
+  const { executable, cwd, served } = spec;
+  const env = { ...process.env, PYTHONUNBUFFERED: "1" };
+  const python = new CallProcess({ executable, cwd, env, isAttached: true });
+  const stopListening = onAbort(stop, () => {
+    python.kill("SIGTERM");
+    setTimeout(() => python.kill(), programLimits.gracePeriodMs).unref();
+  });
+  try {
+    await python.load(served);
+    const [, text] = (await python.call(
+      pythonCall(spec, inputs, programContext()),
+    )) as PythonResult;
+    return text as string;
+  } finally {
+    // Its exit handlers and open files may have more to write.
+    await python.exit();
+    stopListening();
+  }
+}

@@ -1,0 +1,33 @@
+// The functions through which tasks use Python processes.
+// They are sent by reference: workers import this module.
+import { runningTask } from "@acme/runtime/task";
+import { exportsOf } from "@acme/serialize";
+import { setCallVariables } from "../call-variables.js";
+import type { PythonReport, PythonResult } from "./python-result.js";
+import { type PythonSpec, type SpareSpec, startSpare, withProcess } from "./slot-process.js";
+
+/** Imports the function, unless that was done. @throws PythonException, PythonCrashError */
+export function startPython(spec: PythonSpec): Promise<void> {
+  return withProcess(spec, async () => {});
+}
+
+/** @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal */
+export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
+  return withProcess(spec, async (process) => {
+    const result = await process.call(inputs);
+    return [...(result as PythonResult), ""];
+  });
+}
+
+/** Ends the Python processes of this worker after a map, and starts a spare for the next map. */
+export async function renewPython(spare: SpareSpec): Promise<void> {
+  await runningTask()?.endKeptProcesses?.();
+  const resetVariables = spare.share && setCallVariables(spare.share);
+  try {
+    startSpare(spare);
+  } finally {
+    resetVariables?.();
+  }
+}
+
+exportsOf(import.meta.url, { callPython, renewPython, startPython });

@@ -1,0 +1,372 @@
+// The Python processes of one executor thread: one for each map that it works on, and perhaps a spare for
+// the next map. They are stopped as programs are, together with everything that they have started.
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import {
+  CallProcess,
+  type HeldArrays,
+  KeywordArguments,
+  PythonException,
+  type ServedFunction,
+} from "@acme/python";
+import { onAbort, standardError } from "@acme/runtime";
+import { runningTask } from "@acme/runtime/task";
+import { type CallShare, callVariablesText } from "../call-variables.js";
+import { programLimits } from "../command/command-errors.js";
+import { GroupGuard, ProcessGroup } from "../command/process-group.js";
+import { UsageMeter } from "../command/usage-meter.js";
+import { isOutOfMemory } from "../errors.js";
+import { pythonProcessLimits } from "../limits.js";
+import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
+import { ProcessGrowth } from "./process-growth.js";
+
+/** A Python function as it travels to our workers. */
+export interface PythonSpec {
+  /** Of one run of a map. No other run gets its process, whose modules may have been edited since. */
+  readonly id: string;
+  readonly executable: string;
+  readonly cwd: string;
+  readonly served: ServedFunction;
+  readonly keywords: Readonly<Record<string, unknown>>;
+  /** Undefined: any number. */
+  readonly callsPerProcess?: number | undefined;
+  /** What the map has asked for each call. */
+  readonly slots?: number | undefined;
+  readonly memoryBytes?: number | undefined;
+}
+
+/** The map that has just ended. The next one is expected to be like it. */
+export interface SpareSpec {
+  readonly like: PythonSpec;
+  readonly share: CallShare | undefined;
+  readonly gracePeriodMs: number | undefined;
+}
+
+/** What the process is sent for one call. */
+export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
+  const last = inputs.at(-1);
+  const own = last instanceof KeywordArguments ? last.entries : undefined;
+  const given = own === undefined ? inputs : inputs.slice(0, -1);
+  // The others only label what the last one refers to.
+  const args = "pickled" in spec.served ? given.slice(-1) : given;
+  const environment = callEnvironment(context);
+  const keywords = { ...spec.keywords, ...own };
+  return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
+}
+
+/** The environment variables that tell a call which one it is. */
+export function callEnvironment(
+  call: Pick<ProgramContext, "taskId" | "seed" | "seed31" | "attempt" | "outputDir">,
+): Record<string, string> {
+  return {
+    ACME_TASK_ID: `${call.taskId}`,
+    ACME_SEED: `${call.seed}`,
+    ACME_SEED31: `${call.seed31}`,
+    ACME_ATTEMPT: `${call.attempt}`,
+    ACME_OUTPUT_DIR: call.outputDir ?? "",
+  };
+}
+
+type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
+
+/** Those that make no call now, by the id of their run, the longest idle first. */
+const idle = new Map<string, SlotProcess>();
+
+/** The ends of those that are being replaced, by the id of their run. */
+const retiring = new Map<string, Promise<void>>();
+
+/** A process that has imported only installed packages, and belongs to no map yet. */
+let spare: SlotProcess | undefined;
+
+export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
+  spare = new SlotProcess(like, { ...programContext(), gracePeriodMs }, 0);
+  spare.prepare();
+}
+
+/** The installed modules that a function imports before any of its own code runs. */
+const packagesOf = ({ served }: PythonSpec): readonly string[] =>
+  ("pickled" in served && served.pickled?.packages) || [];
+
+export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
+  const context = programContext();
+  context.signal.throwIfAborted();
+  const known = idle.get(spec.id);
+  const result = known?.take() ? known.use(context, use) : withNewProcess(spec, context, use);
+  context.stopsWith?.(result);
+  return result;
+}
+
+async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use: Use<T>) {
+  const startMs = performance.now();
+  // The one before still has its memory, its GPU and its open files.
+  await retiring.get(spec.id);
+  const candidate = spare;
+  spare = undefined;
+  if (candidate && (await candidate.adopt(spec, context, startMs)))
+    return candidate.use(context, use);
+  context.signal.throwIfAborted();
+  return new SlotProcess(spec, context, startMs).use(context, use);
+}
+
+/** With a limit on its address space, or on a GPU, a process gets an exception and is not killed. */
+const lacksMemory = (error: Error): boolean =>
+  isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
+
+class SlotProcess implements ObservedProcess {
+  readonly id = randomUUID();
+  readonly #variables = callVariablesText();
+  #startMs: number;
+  #spec: PythonSpec;
+  readonly #python: CallProcess;
+  readonly #guard = GroupGuard.take();
+  readonly #group: ProcessGroup | undefined;
+  readonly #meter: UsageMeter;
+  readonly #graceMs: number;
+  /** Of the call that runs or ran last, whose log gets what is printed. */
+  #context: ProgramContext;
+  readonly #growth = new ProcessGrowth();
+  /** Tells the executor that it need not wait for this process any more. */
+  readonly #release: (() => void) | undefined;
+  /** Set while it is a spare: whether its imports have succeeded. */
+  #preparing: Promise<boolean> | undefined;
+  #isLoaded = false;
+  #calls = 0;
+  /** It is to make no further call. */
+  #isSpent = false;
+  #ended: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(spec: PythonSpec, context: ProgramContext, startMs: number) {
+    this.#startMs = startMs;
+    this.#spec = spec;
+    this.#context = context;
+    this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
+    const isUsers = runningTask() === undefined;
+    this.#python = new CallProcess({
+      executable: spec.executable,
+      cwd: existsSync(spec.cwd) ? spec.cwd : process.cwd(),
+      env: { ...process.env, PYTHONUNBUFFERED: "1", ACME_GUARD: this.#guard.begin(this.#graceMs) },
+      onOutput: (bytes) =>
+        isUsers ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
+    });
+    const { pid } = this.#python;
+    this.#meter = new UsageMeter(pid ?? 0);
+    this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
+    // One grace period for the process, and one for what it leaves running.
+    this.#release = runningTask()?.beforeExecutorEnds?.(() => this.#close(), 2 * this.#graceMs);
+  }
+
+  prepare(): void {
+    this.#preparing = this.#python.prepare(this.#spec.served, packagesOf(this.#spec)).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /** Gives a spare to a map, or kills it if a new process for that map would differ from it. */
+  async adopt(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
+    const { gracePeriodMs = programLimits.gracePeriodMs, signal } = context;
+    const isAlike =
+      spec.executable === this.#spec.executable &&
+      spec.cwd === this.#spec.cwd &&
+      gracePeriodMs === this.#graceMs &&
+      callVariablesText() === this.#variables &&
+      packagesOf(this.#spec).every((name) => packagesOf(spec).includes(name));
+    const stopListening = onAbort(signal, () => this.#python.kill());
+    const isReady = isAlike && this.#ended === undefined && (await this.#preparing);
+    const suits = isReady && (await this.#python.suits(spec.served).catch(() => false));
+    stopListening?.();
+    if (!suits || signal.aborted) {
+      void this.#close();
+      return false;
+    }
+    this.#preparing = undefined;
+    this.#spec = spec;
+    this.#startMs = startMs;
+    return true;
+  }
+
+  /**
+   * Takes this process out of the idle pool, for the next call.
+   *
+   * @returns false if that call has other CPUs or GPUs, or the process has died while it was idle
+   */
+  take(): boolean {
+    clearTimeout(this.#timer);
+    idle.delete(this.#spec.id);
+    if (this.#python.hasMoreAnswers) return true;
+    const isSuitable = this.#variables === callVariablesText();
+    if (this.#python.hasEnded) void this.#end();
+    else if (!isSuitable) this.#retire();
+    return isSuitable && !this.#python.hasEnded;
+  }
+
+  async use<T>(context: ProgramContext, use: Use<T>): Promise<T> {
+    const { signal } = context;
+    const task = runningTask();
+    this.#context = context;
+    const listening = [
+      onAbort(signal, () => void this.#group?.stop()),
+      task && onAbort(task.signal, () => task.cleansUp?.(this.#graceMs)),
+    ];
+    let held: HeldArrays | undefined;
+    try {
+      if (!this.#isLoaded) {
+        await this.#python.load(this.#spec.served).finally(() => this.#reportFiles(true));
+        this.#isLoaded = true;
+        context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
+        await this.#meter.stop(this.#python.usage);
+      }
+      this.#meter.start();
+      const value = await use(this, context);
+      held = this.#python.held;
+      return value;
+    } finally {
+      const { usage, randomStates } = this.#python;
+      context.usage = { ...(await this.#meter.stop(usage)), ...(randomStates && { randomStates }) };
+      const finish = () => {
+        for (const stopListening of listening) stopListening?.();
+        return this.#afterUse(signal);
+      };
+      // It has yet to write the arrays, so it must neither end nor make another call.
+      if (held !== undefined && !signal.aborted) context.holdArrays?.(held, () => void finish());
+      else await finish();
+      signal.throwIfAborted();
+    }
+  }
+
+  async #afterUse(signal: AbortSignal): Promise<void> {
+    this.#python.release();
+    const { batch } = this.#context;
+    const isOver = !this.#isLoaded || this.#python.hasEnded || signal.aborted;
+    const isAhead = !isOver && this.#python.hasMoreAnswers;
+    if (batch !== undefined) {
+      batch.stop = isAhead ? this.#stopBatch : undefined;
+      batch.wasCutShort ||= isOver;
+    }
+    if (isOver) await this.#end();
+    else if (isAhead) idle.set(this.#spec.id, this);
+    else if (this.#isSpent) this.#retire();
+    else this.#rest();
+  }
+
+  readonly #stopBatch = (): Promise<void> => {
+    idle.delete(this.#spec.id);
+    runningTask()?.cleansUp?.(this.#graceMs);
+    return this.#end();
+  };
+
+  /** Sends a call together with those that may follow it in this process. */
+  #sendBatch(inputs: readonly unknown[]): Promise<unknown> {
+    const spec = this.#spec;
+    const { batch } = this.#context;
+    const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
+    const keptBytes = this.#growth.harmlessBytes(this.#shareBytes);
+    // Growth is measured from the first call. A process that has grown may be replaced after any call.
+    const isSteady = this.#calls > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
+    const most = isSteady && this.#python.takesBatches ? callsPerProcess - this.#calls : 0;
+    const following = batch
+      ?.following(most)
+      .map((one) => pythonCall(spec, one.inputs, one.context));
+    const first = pythonCall(spec, inputs, this.#context);
+    return this.#python.call(first, following, { ...batch?.limits, keptBytes });
+  }
+
+  /** Makes one call, during `use`, and decides whether the process makes another. */
+  async call(inputs: readonly unknown[]): Promise<unknown> {
+    const context = this.#context;
+    context.files?.start();
+    this.#calls += 1;
+    this.#isSpent = this.#calls === this.#spec.callsPerProcess;
+    try {
+      return await (this.#python.hasMoreAnswers
+        ? this.#python.nextAnswer()
+        : this.#sendBatch(inputs));
+    } catch (error) {
+      if (this.#calls > 1 && !context.signal.aborted && lacksMemory(error as Error)) {
+        this.#isSpent = true;
+        context.needsNewProcess = true;
+        context.warn?.(
+          "it ran out of memory in a Python process that had made earlier calls, and was started " +
+            "again in a new one",
+        );
+      }
+      throw error;
+    } finally {
+      context.pythonMs = this.#python.durationMs;
+      this.#reportFiles(false);
+      if (!this.#isSpent && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
+        this.#isSpent = true;
+        context.warn?.(
+          "the Python process was replaced afterwards, because earlier calls had left much memory " +
+            "in use; global variables begin anew",
+        );
+      }
+    }
+  }
+
+  /** A process that died has said nothing, and may have written anything. */
+  #reportFiles(isImport: boolean): void {
+    const none = { reads: [], writes: [], modules: [], wroteNothing: false };
+    this.#context.files?.observe(this, { ...none, ...this.#python.files, isImport });
+  }
+
+  /** The part of the worker's memory that a call may use; infinite outside of a worker. */
+  get #shareBytes(): number {
+    const { slots = 1, memoryBytes = 0 } = this.#spec;
+    return Math.max(slots * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY), memoryBytes);
+  }
+
+  #hasGrownTooLarge(): boolean {
+    const { usage } = this.#python;
+    if (usage === undefined) return false;
+    this.#growth.add(usage);
+    return this.#growth.isTooLarge(this.#shareBytes, () => process.memoryUsage.rss());
+  }
+
+  #rest(): void {
+    const { idleMs, idlePerThread } = pythonProcessLimits;
+    // Calls of one run that are made side by side, outside of a worker, have a process each.
+    const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
+    for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void other.#close();
+    idle.set(this.#spec.id, this);
+    this.#timer = setTimeout(() => void this.#close(), idleMs).unref();
+  }
+
+  /** The call's result does not wait for the end, and its time limit does not cover it. */
+  #retire(): void {
+    const { id } = this.#spec;
+    const ended = this.#close().then(() => {
+      if (retiring.get(id) === ended) retiring.delete(id);
+    });
+    retiring.set(id, ended);
+  }
+
+  /** Lets it end as a script ends. */
+  #close(): Promise<void> {
+    clearTimeout(this.#timer);
+    if (idle.get(this.#spec.id) === this) idle.delete(this.#spec.id);
+    // A spare has nothing to finish.
+    if (this.#preparing !== undefined) this.#python.kill();
+    return this.#end(async () => {
+      const late = setTimeout(() => {
+        if (this.#python.hasEnded) return;
+        this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
+        this.#python.kill();
+      }, this.#graceMs);
+      await this.#group?.finish();
+      clearTimeout(late);
+    });
+  }
+
+  /** With all that it has started; only once. */
+  #end(stop = async () => await this.#group?.stop()): Promise<void> {
+    this.#ended ??= (async () => {
+      this.#python.close();
+      await stop();
+      this.#guard.release();
+      this.#release?.();
+    })();
+    return this.#ended;
+  }
+}

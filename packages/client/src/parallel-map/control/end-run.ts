@@ -1,0 +1,270 @@
+// Ends a detached run, whatever the outcome and whoever notices it first: its coordinator, the process
+// that watches it, or a user who cancels it or waits for it.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants, existsSync } from "node:fs";
+import { open, rename } from "node:fs/promises";
+import { devNull, homedir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { give } from "@acme/calls";
+import { clustersFolder } from "@acme/credentials";
+import {
+  findRun,
+  folderOf,
+  isLink,
+  isOwned,
+  mainRecords,
+  NoRunError,
+  type RunTarget,
+  refreshContainer,
+  refuseLinks,
+  releaseDead,
+  type WhichRun,
+} from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import { cleanUp, isGone, namesIn, systemCodeOf, unlessGone } from "@acme/runtime/files";
+import { detachLimits } from "../core/detach-limits.js";
+import { OtherUsersRunError } from "../errors/map-errors.js";
+import { writeReportOf } from "../results-page/write-report.js";
+import { describeRun, type RunDescription } from "../status/describe-run.js";
+import {
+  freeReserve,
+  logOf,
+  progressOf,
+  type Request,
+  type RunEnd,
+  read,
+  readJson,
+  requestPath,
+  type Submission,
+  write,
+  writeJson,
+} from "../status/records.js";
+import { otherAuthorOf } from "../status/run-author.js";
+import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "../status/status.js";
+import { type FoundSubmission, submissionIn } from "../status/submission.js";
+import type { FolderHandle } from "./folder-handle.js";
+
+/** What the process has that ends a run. */
+interface Ender {
+  /** The job in which it runs, which ends by itself. */
+  readonly job?: string | undefined;
+  /** Lets go of the run folder, if it is the owner. */
+  readonly release?: () => Promise<void>;
+  readonly handle?: FolderHandle;
+}
+
+/** The end that a run is due for: it was moved or cancelled, or its coordinator had begun to end it. */
+export function dueEnd(run: Submission): RunEnd | undefined {
+  if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
+  return read(run, "-state")?.ending ?? (read(run, "-cancel") ? { state: "cancelled" } : undefined);
+}
+
+/** @param given - from `submissionIn` or the private folder, never straight from a run folder */
+export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}): Promise<void> {
+  const { job, release, handle } = ender;
+  const cancelled = jobsOf(given)?.cancel(({ name }) => name !== job);
+  // Where nodes cannot cancel, the other jobs end by themselves, and the background process sees to the rest.
+  await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
+  await release?.().catch(() => {});
+  const run = isInItsFolder(given) ? given : handle?.moved();
+  const place = run ?? handle?.place;
+  // A node may be unable to follow a renamed folder, as on FUSE. The submitting machine may still find it.
+  if (job !== undefined && run === undefined && (await isOwned(given.kept.folder))) return;
+  // A full disk or a command that cannot start must not keep the run from ending.
+  const isOpen = run === undefined || read(run, "-end") === undefined;
+  const report = isOpen
+    ? await conclude(given, run, end).catch((error: Error) => warn(given, error))
+    : undefined;
+  try {
+    if (place !== undefined && read(place, "")?.id === given.id) {
+      await freeReserve(place);
+      await write(place, "-end", end).catch(async (error: unknown) => {
+        if (!report || systemCodeOf(error) !== "disk-full") throw error;
+        // The report has taken the last room. It can be made again, but the end cannot be recorded later.
+        await cleanUp(report);
+        await write(place, "-end", end);
+      });
+    }
+  } finally {
+    await removePrivateFiles(given);
+  }
+}
+
+function warn({ folder }: Submission, { message }: Error): void {
+  standardError.write(`acme: WARNING: while ending the run in ${folder}: ${message}\n`);
+}
+
+/** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
+const isInItsFolder = (run: Submission): boolean =>
+  ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
+
+/**
+ * @param found - the run where its folder is now; undefined if that is gone
+ * @returns the path of the report, if one was written
+ */
+async function conclude(
+  given: Submission,
+  found: Submission | undefined,
+  end: RunEnd,
+): Promise<string | undefined> {
+  const request = readJson<Request>(requestPath(given.kept.folder));
+  let report: string | undefined;
+  if (found !== undefined) {
+    await releaseDead(found.records, read(found, "-state") ?? {});
+    await findRun(found.folder, found)
+      .then(refreshContainer)
+      .catch(() => {});
+    // Before the command, which may mail it.
+    try {
+      report = await writeReportOf(await findRun(found.folder, found), { end });
+    } catch (error) {
+      warn(given, error as Error);
+    }
+  }
+  // Version 0.2.0 has noted the start of the command in the run folder.
+  if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return report;
+  const isFirst = await claimThenCommand(given);
+  if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
+  return report;
+}
+
+/** @returns false if another process runs the command, or has run it and removed the private folder */
+async function claimThenCommand({ kept }: Submission): Promise<boolean> {
+  try {
+    return await writeJson(join(kept.folder, "then.json"), true, false);
+  } catch (error) {
+    if (isGone((error as Error).cause)) return false;
+    // The command reports a full quota too, and a rename needs no room.
+    if (systemCodeOf(error) !== "disk-full") throw error;
+    const request = requestPath(kept.folder);
+    return (await rename(request, `${request}.ended`).then(() => true, unlessGone)) ?? false;
+  }
+}
+
+/** Removes the stored environment of a run and the credentials of its clusters. */
+export async function removePrivateFiles({ kept }: Submission): Promise<void> {
+  await cleanUp(kept.folder);
+  for (const name of await namesIn(clustersFolder())) {
+    if (name.startsWith(kept.name)) await cleanUp(join(clustersFolder(), name));
+  }
+}
+
+async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolean): Promise<void> {
+  const { calls, done, failed, container, advice, warnings } = hasFolder
+    ? await describeRun(run.folder, run)
+    : { ...progressOf(run), container: null, advice: null, warnings: [] };
+  const env = {
+    ...run.env,
+    ACME_RUN_FOLDER: run.folder,
+    ACME_RUN_STATE: state,
+    ACME_CONTAINER: container ?? "",
+    ACME_CALLS: `${calls}`,
+    ACME_DONE: `${done}`,
+    ACME_FAILED: `${failed}`,
+  };
+  const head = `${run.folder}: ${state}, ${done} of ${calls} ${calls === 1 ? "call" : "calls"} done, ${failed} failed`;
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
+  const log = await open(
+    hasFolder ? logOf(run) : devNull,
+    O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW,
+  );
+  const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
+    env,
+    cwd: [run.cwd, run.folder].find((path) => existsSync(path)) ?? homedir(),
+    stdio: ["pipe", log.fd, log.fd],
+  });
+  const others = warnings.filter((text) => text !== cause);
+  const summary = [head, cause, ...others.map((text) => `warning: ${text}`), advice];
+  if (child.stdin) give(child.stdin, `${summary.filter(Boolean).join("\n")}\n`);
+  const [code, signal] = await once(child, "exit");
+  if (code !== 0) await log.write(`acme: ${run.thenCommand} failed with ${signal ?? code}\n`);
+  await log.close();
+}
+
+/**
+ * Cancels a detached run and all its jobs. Finished results are kept, and the run can be resumed.
+ *
+ * @param dir - the run folder, or the map
+ * @returns the final state of the run; a run that had already ended is left unchanged
+ * @throws NoRunError if the run was not detached; OtherUsersRunError if it is another user's; JobClusterError if jobs
+ *   remain in the queue
+ * @example
+ * ```ts
+ * const { done, calls } = await cancelRun("fits");
+ * ```
+ */
+export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const known = await findRun(folderOf(dir), which);
+  const { paths } = known;
+  const run = submissionIn(paths);
+  const owner = run === undefined ? otherAuthorOf(known) : run.otherOwner;
+  if (owner !== undefined) {
+    throw new OtherUsersRunError(
+      paths.folder,
+      owner,
+      "only they can cancel it; nothing was changed",
+    );
+  }
+  if (run === undefined) {
+    throw new NoRunError(
+      paths.folder,
+      "is not detached: stop the process that computes it instead",
+    );
+  }
+  if (read(run, "-end") !== undefined) {
+    await removePrivateFiles(run);
+    return describeRun(dir, which);
+  }
+  refuseLinks(paths);
+  // First, so that nothing more is submitted, and a job that starts now obeys it.
+  await write(run, "-cancel", true);
+  const jobs = jobsOf(run);
+  await jobs?.list();
+  const isRunning = (await statusOf(run)).state === "running";
+  // A coordinator that runs ends the run itself, with all results in the container.
+  const untilMs = performance.now() + (isRunning ? detachLimits.cancelMs : 0);
+  while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.lookMs);
+  await jobs?.cancel(() => true);
+  if (read(run, "-end") === undefined) await endRun(run, { state: "cancelled" });
+  return describeRun(dir, which);
+}
+
+/**
+ * Waits until a run, detached or not, has ended.
+ *
+ * @param dir - the run folder, or the map
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const { detached, failed } = await waitForRun("fits");
+ * console.log(detached?.state, failed);
+ * ```
+ */
+export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const { paths } = await findRun(folderOf(dir), which);
+  const run = submissionIn(paths);
+  if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
+  else await watchUntilEnd(run);
+  return describeRun(dir, which);
+}
+
+export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
+
+/** Ends a run that has died unnoticed. */
+async function watchUntilEnd(run: FoundSubmission): Promise<void> {
+  const { lookMs, queueMs } = detachLimits;
+  const startMs = performance.now();
+  for (let askAtMs = 0; !read(run, "-end"); await sleep(lookMs)) {
+    const nowMs = performance.now();
+    if (read(run, "") === undefined) return;
+    if (nowMs < askAtMs) continue;
+    askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
+    const status = await statusOf(run);
+    if (hasEnded(status) && !read(run, "-end")) return endRun(run, endOf(status));
+  }
+  // Whoever recorded the end may have been killed right afterwards.
+  if (read(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
+}

@@ -1,0 +1,97 @@
+// The public functions that put the container of a run in order. Between two coordinators nobody owns the
+// folder of a detached run, so they first ask whether one is under way. Computes nothing.
+import {
+  consolidateRun,
+  dropObjects,
+  findRun,
+  folderOf,
+  isOwned,
+  type KnownRun,
+  type RunTarget,
+  refreshContainer,
+  tidyRun,
+  type WhichRun,
+} from "@acme/runs";
+import { RunDetachedError } from "../errors/map-errors.js";
+import { storedObjectFiles } from "../rerun/stored-code.js";
+import { hasEnded, statusOf } from "../status/status.js";
+import { submissionIn } from "../status/submission.js";
+
+/** Undefined unless the run is detached and has not ended. */
+async function liveState({ paths }: KnownRun): Promise<string | undefined> {
+  const submission = submissionIn(paths);
+  const status = submission && (await statusOf(submission));
+  return status && !hasEnded(status) ? status.state : undefined;
+}
+
+/** @throws NoRunError, RunDetachedError */
+async function idleRun(target: RunTarget, which: WhichRun): Promise<KnownRun> {
+  const known = await findRun(folderOf(target), which);
+  const state = await liveState(known);
+  // While a coordinator runs, the error names its process.
+  if (state === undefined || (await isOwned(known.paths.records))) return known;
+  throw new RunDetachedError(known.paths.folder, state);
+}
+
+/**
+ * Brings the container up to date after a run was killed by `kill -9` or a power loss, which leaves its `completed`
+ * dataset stale. `acme results` and resuming do this automatically.
+ *
+ * @param target - the run folder, or the map
+ * @returns false if the container is up to date, or the run is in progress, another user's or read-only
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * await updateContainer("results");
+ * ```
+ */
+export async function updateContainer(target: RunTarget, which: WhichRun = {}): Promise<boolean> {
+  const known = await findRun(folderOf(target), which);
+  return refreshContainer(known, async () => (await liveState(known)) !== undefined);
+}
+
+/**
+ * Copies the results of a run into its container in place of links, so that it reads faster and can be moved on its
+ * own. Runs do this automatically unless their results are large or `container` is `"linked"`. Missing results are NaN
+ * in the stacked array, or 0 for integers.
+ *
+ * @param target - the run folder, or the map
+ * @returns the path of the container
+ * @throws NoRunError, RunInUseError, RunDetachedError; ArgumentError without a container; Hdf5Error if
+ *   the disk is full (no change)
+ * @example
+ * ```ts
+ * const container = await consolidate("results");
+ * ```
+ */
+export async function consolidate(target: RunTarget, which: WhichRun = {}): Promise<string> {
+  const known = await idleRun(target, which);
+  await consolidateRun(known);
+  return known.paths.container;
+}
+
+/**
+ * Consolidates a run and deletes its per-call files to save space, as `cleanupPayload: true` does. Objects keep their
+ * `.msgpack` files; results of inputs that an update removed are deleted. The run can still be resumed.
+ *
+ * @param target - the run folder, or the map
+ * @returns the path of the container and the number of deleted files
+ * @throws NoRunError, RunInUseError, RunDetachedError; ArgumentError if results or the container are missing;
+ *   Hdf5Error if the disk is full (no change)
+ * @example
+ * ```ts
+ * const { container, removed } = await tidy("results");
+ * console.log(`${removed} files are gone, their results are in ${container}`);
+ * ```
+ */
+export async function tidy(
+  target: RunTarget,
+  which: WhichRun = {},
+): Promise<{ readonly container: string; readonly removed: number }> {
+  const known = await idleRun(target, which);
+  const removed = await tidyRun(known);
+  // Those of a map that was refused.
+  const needed = await storedObjectFiles(known);
+  const objects = needed === undefined ? 0 : await dropObjects(known.paths, needed);
+  return { container: known.paths.container, removed: removed + objects };
+}

@@ -1,0 +1,58 @@
+// Tells whether the calls of a map can use a column of a table, as far as that is visible before any
+// call is made. In doubt a column counts as used.
+
+import { keyOf } from "@acme/calls";
+import { parametersOf } from "@acme/serialize";
+import { commandSpec } from "../../command/command.js";
+import { templatesOf } from "../../command/program-calls.js";
+import { pythonFacts } from "../../python/python-function.js";
+import { pythonParameters } from "../../python/shell-inputs.js";
+
+/**
+ * @internal For `acme map`.
+ * @param input - the position of the row among the arguments, or its name among the named inputs
+ */
+export function usesColumn(fn: object, input: number | string, column: string): boolean {
+  const spec = commandSpec(fn);
+  if (spec === undefined) return input !== 0 || (firstPatternOf(fn)?.includes(column) ?? true);
+  const { needs = [], makes = [] } = spec.files ?? {};
+  const isColumn = (field?: string) => !field || keyOf({ [column]: "" }, field) !== undefined;
+  return [...templatesOf(spec), ...needs, ...makes].flat().some((part) => {
+    if (typeof part === "string") return false;
+    const [first, second] = part.fields;
+    if (typeof input === "number") return (part.at ?? input) === input && isColumn(first);
+    return first === undefined || (first === input && isColumn(second));
+  });
+}
+
+/**
+ * @internal Whether a program's placeholders or a function's parameters name a column. A parameter that takes the
+ * whole row does not.
+ *
+ * @param place - `at`: the position of the argument; `field`: the named input whose rows have the column
+ * @param python - the interpreter of a Python function
+ */
+export async function namesColumn(
+  fn: object,
+  column: string,
+  { at, field }: { readonly at: number; readonly field: string | undefined },
+  python: string | true,
+): Promise<boolean> {
+  if (commandSpec(fn) !== undefined) return usesColumn(fn, field ?? at, column);
+  const facts = pythonFacts(fn);
+  if (facts !== undefined) return (await pythonParameters(facts, python))?.includes(column) ?? true;
+  const parameters = parametersOf(fn);
+  if (parameters === undefined) return true;
+  const pattern = parameters[at]?.name ?? "";
+  const words: readonly string[] = pattern.match(/"[^"]*"|'[^']*'|[\p{L}\p{N}_$]+/gu) ?? [];
+  const spellings = [column, `"${column}"`, `'${column}'`];
+  return pattern.startsWith("{") && spellings.some((one) => words.includes(one));
+}
+
+/** The names in `({ id, age }) => …`; undefined if the function may reach other fields of the row. */
+function firstPatternOf(fn: object): string | undefined {
+  const source = Function.prototype.toString.call(fn);
+  const start = /^(?:async\s*)?(?:function[\s\w$]*)?\(\s*\{([^{}[\]\\/]*)\}\s*[,)]/;
+  const [, pattern] = start.exec(source) ?? [];
+  return pattern?.includes("...") || /\barguments\b/.test(source) ? undefined : pattern;
+}

@@ -1,0 +1,17 @@
+// Collects the limits of maps, which are defined beside their users, under their public name.
+
+import { callLimits } from "@acme/calls";
+import { storageLimits } from "@acme/runs/limits";
+import { dispatchLimits } from "./dispatch/limits.js";
+import { inputLimits } from "./inputs/limits.js";
+import { optionLimits } from "./options/limits.js";
+import { messageLimits } from "./report/limits.js";
+
+export const mapLimits = Object.freeze({
+  ...storageLimits,
+  ...inputLimits,
+  ...optionLimits,
+  ...messageLimits,
+  ...dispatchLimits,
+  ...callLimits,
+});

@@ -1,0 +1,62 @@
+// Reduces an array of numbers to a small curve or image.
+// Reads no files.
+import type { ArrayPreview } from "@acme/protocol/dashboard";
+import type { NumericArray } from "@acme/runs";
+import { reportLimits } from "./limits.js";
+
+/** Of more than two dimensions, it shows the first slice. */
+export function previewOf(call: number, { name, shape, data }: NumericArray): ArrayPreview {
+  const [width = 1, height] = shape.filter((size) => size > 1).reverse();
+  const reduced = height === undefined ? curveOf(data) : imageOf(data, height, width);
+  return { call, name, shape, ...reduced };
+}
+
+/** Enough for a picture, in fewer characters. */
+const rounded = (value: number): number | null =>
+  Number.isFinite(value) ? Number(value.toPrecision(6)) : null;
+
+/** The positions from which the parts of a length begin, and its end. */
+function edges(length: number, most: number): number[] {
+  const parts = Math.min(length, most);
+  return Array.from({ length: parts + 1 }, (_, k) => Math.floor((k * length) / parts));
+}
+
+/** The lowest and highest point of each part, so that no spike is lost. */
+function curveOf(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
+  const { curvePoints } = reportLimits;
+  const starts = edges(data.length, data.length > curvePoints ? curvePoints / 2 : curvePoints);
+  const indexes = starts.slice(1).flatMap((end, part) => {
+    let low = starts[part] as number;
+    let high = low;
+    for (let at = low; at < end; at++) {
+      const value = data[at] as number;
+      if (value < (data[low] as number) || Number.isNaN(data[low])) low = at;
+      if (value > (data[high] as number) || Number.isNaN(data[high])) high = at;
+    }
+    return low === high ? [low] : [Math.min(low, high), Math.max(low, high)];
+  });
+  return { indexes, values: indexes.map((at) => rounded(data[at] as number)) };
+}
+
+/** Each pixel is the mean of the finite values of its block. */
+function imageOf(data: Float64Array, height: number, width: number) {
+  const tops = edges(height, reportLimits.imagePixels);
+  const lefts = edges(width, reportLimits.imagePixels);
+  const values = tops.slice(1).flatMap((bottom, y) =>
+    lefts.slice(1).map((right, x) => {
+      let [sum, count] = [0, 0];
+      for (let row = tops[y] as number; row < bottom; row++) {
+        for (const value of data.subarray(
+          row * width + (lefts[x] as number),
+          row * width + right,
+        )) {
+          if (!Number.isFinite(value)) continue;
+          sum += value;
+          count += 1;
+        }
+      }
+      return rounded(sum / count);
+    }),
+  );
+  return { width: lefts.length - 1, values };
+}

@@ -1,0 +1,76 @@
+// Reads the logs, stack traces and arrays of the calls that matter most, until the report has no room for more.
+// Changes nothing.
+import { join } from "node:path";
+import { type ArrayPreview, type CallOutput, pageJson } from "@acme/protocol/dashboard";
+import {
+  errorFilePath,
+  isLink,
+  logReader,
+  numericArrays,
+  type RunState,
+  statOf,
+  taskIdAt,
+} from "@acme/runs";
+import { shortenMiddle } from "@acme/runtime/text";
+import { readJson } from "../status/records.js";
+import { previewOf } from "./array-preview.js";
+import { reportLimits } from "./limits.js";
+
+const bytesOf = (value: unknown): number => Buffer.byteLength(pageJson(value));
+
+/** @param rows - the most important first, each with whether its call has failed */
+export async function readOutputs(
+  { known }: RunState,
+  rows: readonly { readonly at: number; readonly hasFailed: boolean }[],
+): Promise<Record<number, CallOutput>> {
+  const { logs, logChars, logsBytes } = reportLimits;
+  const readLog = logReader(known, { lastBytes: logChars });
+  const outputs: Record<number, CallOutput> = {};
+  let bytes = 0;
+  for (const { at, hasFailed } of rows.slice(0, logs)) {
+    const id = taskIdAt(known.calls, at);
+    const path = errorFilePath(known.paths, id);
+    const error = hasFailed && !isLink(path) ? readJson<{ stack?: unknown }>(path) : undefined;
+    const stack =
+      typeof error?.stack === "string" ? shortenMiddle(error.stack, logChars) : undefined;
+    const log = await readLog(id).catch(({ message }: Error) => `[not readable: ${message}]`);
+    bytes += bytesOf({ log, stack });
+    if (bytes > logsBytes) break;
+    outputs[id] = { log, stack };
+  }
+  return outputs;
+}
+
+/**
+ * @param positions - of calls that are done, the most important first
+ * @returns also for how many calls, and whether others may have arrays too
+ */
+export async function readPreviews(state: RunState, positions: readonly number[]) {
+  const { previewCalls, previewArrays, previewsBytes, resultBytes, resultsBytes } = reportLimits;
+  const previews: ArrayPreview[] = [];
+  const used = { read: 0, written: 0 };
+  let shown = 0;
+  for (const call of await state.callsAt(positions.slice(0, previewCalls))) {
+    const { bytes = Number.POSITIVE_INFINITY, apart = [] } = call.result?.written ?? {};
+    const all = apart.reduce((sum, file) => sum + sizeOfFile(call.result?.folder, file), bytes);
+    if (all > resultBytes) continue;
+    used.read += all;
+    // The table says so if a file is damaged.
+    const arrays = await numericArrays(state, call).catch(() => []);
+    const own = arrays.slice(0, previewArrays).map((array) => previewOf(call.id, array));
+    used.written += bytesOf(own);
+    if (used.written > previewsBytes) break;
+    previews.push(...own);
+    shown += 1;
+    if (used.read > resultsBytes) break;
+  }
+  return {
+    previews,
+    shown,
+    isCut: shown < positions.length && (previews.length > 0 || shown === 0),
+  };
+}
+
+/** 0 for one that is part of a pack. */
+const sizeOfFile = (folder: string | undefined, file: string): number =>
+  statOf(join(folder ?? "", file))?.size ?? 0;

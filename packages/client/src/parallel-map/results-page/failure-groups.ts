@@ -1,0 +1,113 @@
+// Groups the failed calls of a run by cause, and finds the inputs that each group has in common.
+// Reads no files.
+import type { Cell, FailureGroup, PageColumn } from "@acme/protocol/dashboard";
+import { inputText } from "@acme/runtime/text";
+import { groupBy, numberIn } from "@acme/runtime/values";
+import { reportLimits } from "./limits.js";
+import type { PageTable } from "./page-table.js";
+
+/** The rows of the failed calls by cause, the most frequent first. */
+export function rowsByCause(table: PageTable): number[][] {
+  const [errors, inputs] = [table.fixed<string>("error"), table.varying("input")];
+  const failed = table.fixed("status").flatMap((status, row) => (status === "failed" ? row : []));
+  const ownTexts = (row: number) => [
+    ...inputs.map(({ values }) => values[row]),
+    table.fixed("host")[row],
+  ];
+  const groups = groupBy(failed, (row) => causeOf(errors[row] ?? "", ownTexts(row)));
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+}
+
+/** An error without what differs from call to call. A program says in its last line what went wrong. */
+function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
+  let text = error;
+  for (const value of own) {
+    if (typeof value !== "string" || numberIn(value) !== undefined || value === "") continue;
+    const pattern = value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+    text = text.replace(new RegExp(`(?<![a-zA-Z0-9])${pattern}(?![a-zA-Z0-9])`, "g"), "#");
+  }
+  const lines = text.split("\n").filter((line) => /\S/.test(line) && !/^full log: /.test(line));
+  text = `${lines[0]}\n${lines.at(-1)}`;
+  // Exit codes and error numbers tell causes apart.
+  return text.replace(/(?<!(?:exit code|Errno) \d*)(?:0x[\da-f]+|-?\d[\d.]*(?:e[-+]?\d+)?)/gi, "#");
+}
+
+interface Condition {
+  readonly text: string;
+  readonly holds: (row: number) => boolean;
+  /** How many values were taken from the failed calls themselves. */
+  readonly fitted: number;
+  readonly isOneValue?: boolean;
+}
+
+export function describeCauses(table: PageTable, causes: readonly number[][]): FailureGroup[] {
+  const [calls, errors] = [table.fixed<number>("call"), table.fixed<string>("error")];
+  const ended = table.fixed("status").flatMap((status, row) => (status === "missing" ? [] : row));
+  const hosts = table.varying("fixed").filter(({ name }) => name === "host");
+  const candidates = [...table.varying("input"), ...hosts];
+  return causes.slice(0, reportLimits.causes).map((rows) => {
+    const common = rows.length < 2 ? [] : commonConditions(candidates, rows, ended);
+    return {
+      error: errors[rows[0] as number] ?? "",
+      isVerbatim: rows.every((row) => errors[row] === errors[rows[0] as number]),
+      count: rows.length,
+      calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
+      common: common.map(({ text }) => text),
+      matching: ended.filter((row) => common.every(({ holds }) => holds(row))).length,
+    };
+  });
+}
+
+/** The condition that the fewest calls meet comes first; each further one has to narrow those down. */
+function commonConditions(
+  columns: readonly PageColumn[],
+  rows: readonly number[],
+  ended: readonly number[],
+): Condition[] {
+  const found = columns
+    .flatMap((column) => conditionOf(column, rows, ended) ?? [])
+    .map((one) => ({ ...one, count: ended.filter(one.holds).length }))
+    .sort((a, b) => a.count - b.count);
+  let matching = ended;
+  return found.filter(({ holds, fitted, isOneValue }) => {
+    const narrowed = matching.filter(holds);
+    // Any few calls have some range in common.
+    const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
+    const isExact = narrowed.length === rows.length && fitted < rows.length;
+    const isTold =
+      narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
+    if (isTold) matching = narrowed;
+    return isTold;
+  });
+}
+
+function conditionOf(
+  { name, values }: PageColumn,
+  rows: readonly number[],
+  ended: readonly number[],
+): Condition | undefined {
+  const own = new Set(rows.map((row) => values[row]));
+  const listed = {
+    text: `${name} = ${[...own].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
+    holds: (row: number) => own.has(values[row]),
+    fitted: own.size,
+    isOneValue: own.size === 1,
+  };
+  if (own.size === 1) return listed;
+  const numberAt = (row: number) => numberIn(values[row]) ?? Number.NaN;
+  const [least, most] = rangeOf(rows.map(numberAt));
+  const inRange = (row: number) => numberAt(row) >= least && numberAt(row) <= most;
+  const hasGaps = !(least < most) || ended.some((row) => inRange(row) && !listed.holds(row));
+  if (hasGaps && own.size <= reportLimits.commonValues && own.size < rows.length) return listed;
+  if (!(least < most)) return undefined;
+  const [lowest, highest] = rangeOf(ended.map(numberAt).filter((one) => !Number.isNaN(one)));
+  if (most === highest) return { text: `${name} ≥ ${least}`, holds: inRange, fitted: 1 };
+  if (least === lowest) return { text: `${name} ≤ ${most}`, holds: inRange, fitted: 1 };
+  return { text: `${least} ≤ ${name} ≤ ${most}`, holds: inRange, fitted: 2 };
+}
+
+/** NaN if any is. */
+const rangeOf = (numbers: readonly number[]): [number, number] => [
+  numbers.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),
+  numbers.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY),
+];

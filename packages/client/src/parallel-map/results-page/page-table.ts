@@ -1,0 +1,124 @@
+// Reads the table of a run into the columns of its report, with cells that JSON can hold.
+// Which rows the report keeps is decided elsewhere.
+import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
+import { jsonText, type OpenTable, pythonText } from "@acme/runs";
+import { shortenMiddle } from "@acme/runtime/text";
+import { getOrInsert, groupBy, isWholeFloat, numberIn } from "@acme/runtime/values";
+import { reportLimits } from "./limits.js";
+
+export class PageTable {
+  readonly columns: readonly PageColumn[];
+  /** What was left out or shortened. */
+  readonly notes: readonly string[];
+
+  constructor(columns: readonly PageColumn[], notes: readonly string[] = []) {
+    this.columns = columns;
+    this.notes = notes;
+  }
+
+  get count(): number {
+    return this.fixed("call").length;
+  }
+
+  /** The values of a column that every table has. */
+  fixed<T extends Cell>(name: string): readonly T[] {
+    return (this.columns.find((column) => column.name === name)?.values ?? []) as readonly T[];
+  }
+
+  /** The columns of a role that do not have the same value in all rows. */
+  varying(role: PageColumn["role"]): PageColumn[] {
+    return this.columns.filter(
+      ({ values, ...column }) => column.role === role && values.some((one) => one !== values[0]),
+    );
+  }
+
+  /** What a row takes in the file. */
+  bytesAt(row: number): number {
+    return Buffer.byteLength(pageJson(this.columns.map(({ values }) => values[row])));
+  }
+}
+
+export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
+  const { inputColumns, resultColumns } = table;
+  const { columns: most, cellChars, errorChars } = reportLimits;
+  const leftOut = new Set([...inputColumns.slice(most), ...resultColumns.slice(most)]);
+  const roleOf = (name: string, values: readonly Cell[]): PageColumn["role"] => {
+    // The row numbers of a filtered or sorted frame are no axis of a plot.
+    if (name === "index" && table.extraInputs.includes(name) && values.every(Number.isInteger))
+      return "fixed";
+    if (inputColumns.includes(name)) return "input";
+    return resultColumns.includes(name) ? "result" : "fixed";
+  };
+  const columns = table.columns.flatMap((name, at) =>
+    leftOut.has(name)
+      ? []
+      : {
+          name,
+          at,
+          values: [] as Cell[],
+          labels: table.isFromPython && inputColumns.includes(name) ? new Labels() : undefined,
+        },
+  );
+  let isShortened = false;
+  for await (const batch of table.read({ isExact: table.isFromPython })) {
+    for (const { name, at, values, labels } of columns) {
+      const chars = name === "error" ? errorChars : cellChars;
+      for (const cells of batch) {
+        const cell = labels ? labels.add(cells[at]) : cellOf(cells[at] ?? null);
+        const isLong = typeof cell === "string" && cell.length > chars;
+        isShortened ||= isLong && name !== "error";
+        values.push(isLong ? shortenMiddle(cell, chars) : cell);
+      }
+    }
+  }
+  const notes = [
+    leftOut.size > 0 && `Only the first ${most} columns of inputs and of results are included.`,
+    isShortened && `Values of more than ${cellChars} characters are shortened.`,
+  ];
+  return new PageTable(
+    columns.map(({ name, values, labels }) => ({
+      name,
+      role: roleOf(name, values),
+      values: labels?.distinct(values) ?? values,
+    })),
+    notes.filter((note) => note !== false),
+  );
+}
+
+/** One input of a Python map. Plots average over equal cells, so unequal labels must not become one. */
+class Labels {
+  /** The rows of each label, by its text in Python. */
+  readonly #rows = new Map<string, { readonly label: unknown; readonly rows: number[] }>();
+  #count = 0;
+
+  /** Returns the cell for the label of the next row. */
+  add(label: unknown): Cell {
+    const row = this.#count++;
+    if (label === undefined) return null;
+    const text = pythonText(label);
+    getOrInsert(this.#rows, text, () => ({ label, rows: [] })).rows.push(row);
+    return typeof label === "string" || numberIn(label) !== undefined ? cellOf(label) : text;
+  }
+
+  /** Rewrites the cells that look alike, such as those of 1, 1.0 and "1", or of two shortened texts. */
+  distinct(cells: Cell[]): Cell[] {
+    const alike = groupBy([...this.#rows], ([, { label, rows }]) => {
+      const cell = cells[rows[0] as number];
+      return typeof label === "bigint" ? cell : (numberIn(cell) ?? cell);
+    });
+    for (const group of [...alike.values()].filter(({ length }) => length > 1)) {
+      for (const [k, [text, { label, rows }]] of group.entries()) {
+        const short = shortenMiddle(text, reportLimits.cellChars);
+        const typed = isWholeFloat(label) ? `${text} (float)` : text;
+        for (const row of rows) cells[row] = short === text ? typed : `${short} #${k + 1}`;
+      }
+    }
+    return cells;
+  }
+}
+
+function cellOf(value: unknown): Cell {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return value;
+  if (typeof value !== "number" && !isWholeFloat(value)) return jsonText(value);
+  return Number.isFinite(Number(value)) ? Number(value) : String(value);
+}

@@ -1,0 +1,64 @@
+// Which rows of a run matter most to its report, and which of them fit into it.
+// Reads no files.
+import type { Cell } from "@acme/protocol/dashboard";
+import { numberIn } from "@acme/runtime/values";
+import { reportLimits } from "./limits.js";
+import type { PageTable } from "./page-table.js";
+
+/**
+ * All rows: an example of each cause of failure, the extremes of results, time and memory, the other failed
+ * calls up to their share, and then the rest in an order of which every beginning is spread over the run.
+ *
+ * @param causes - the rows of the failed calls, by cause
+ */
+export function rowsByPriority(table: PageTable, causes: readonly (readonly number[])[]): number[] {
+  const measured = [
+    ...table.varying("result").map(({ values }) => values),
+    ...["seconds", "peak_bytes"].map((name) => table.fixed(name)),
+  ];
+  const extremes = measured.map(extremeRows);
+  // The lowest and highest of every column come before the second lowest of any.
+  const byRank = Array.from({ length: 2 * reportLimits.extremes }, (_, rank) =>
+    extremes.flatMap((rows) => rows[rank] ?? []),
+  );
+  const all = spreadOrder(table.count);
+  const status = table.fixed("status");
+  const failed = all.filter((row) => status[row] === "failed");
+  const examples = causes.slice(0, reportLimits.causes).map(([first]) => first as number);
+  const ofFailed = fitting(table, failed, reportLimits.failedShare);
+  return [...new Set([...examples, ...byRank.flat(), ...ofFailed, ...all])];
+}
+
+/** The first of some rows that fit into a share of the report's table. */
+export function fitting(table: PageTable, rows: readonly number[], share = 1): number[] {
+  let bytes = 0;
+  const end = rows.findIndex((row, count) => {
+    bytes += table.bytesAt(row);
+    return count >= share * reportLimits.rows || bytes > share * reportLimits.tableBytes;
+  });
+  return rows.slice(0, end < 0 ? rows.length : end);
+}
+
+/** The lowest, the highest, the second lowest, and so on. */
+function extremeRows(values: readonly Cell[]): number[] {
+  const numbers = Float64Array.from(values, (cell) => numberIn(cell) ?? Number.NaN);
+  const [lowest, highest] = [1, -1].map((sign) => {
+    const best: { readonly row: number; readonly value: number }[] = [];
+    for (let row = 0; row < numbers.length; row++) {
+      const value = sign * (numbers[row] as number);
+      if (Number.isNaN(value) || value >= (best[reportLimits.extremes - 1]?.value ?? NaN)) continue;
+      best.splice(best.findLastIndex((one) => one.value <= value) + 1, 0, { row, value });
+      best.splice(reportLimits.extremes);
+    }
+    return best.map(({ row }) => row);
+  }) as [number[], number[]];
+  return lowest.flatMap((row, rank) => [row, highest[rank] as number]);
+}
+
+/** Steps of the golden ratio. Every tenth row instead might have only one value of a grid's last input. */
+function spreadOrder(count: number): number[] {
+  const divisor = (a: number, b: number): number => (b === 0 ? a : divisor(b, a % b));
+  let step = Math.max(1, Math.round((count * (Math.sqrt(5) - 1)) / 2));
+  while (divisor(step, count) > 1) step += 1;
+  return Array.from({ length: count }, (_, k) => (k * step) % count);
+}

@@ -1,0 +1,103 @@
+// What made a run, for its report: commands, code, versions, seed and requested resources. A report is passed
+// on, so this takes only named facts from the records, and neither source text nor values of variables.
+import { relative } from "node:path";
+import { parseBytes, parseDurationMs } from "@acme/config";
+import type { Requested, ResultsPage } from "@acme/protocol/dashboard";
+import { FileRecord, firstOf, type KnownRun, type SessionStart, sessionsIn } from "@acme/runs";
+import { shellQuote, shortenEnd } from "@acme/runtime/text";
+import { definedOnly, orElse } from "@acme/runtime/values";
+import { taskNeeds } from "../options/cluster-options.js";
+import { earlierOptions } from "../options/earlier-options.js";
+import { observationsOf } from "../rerun/run-files.js";
+import { storedRequests } from "../rerun/stored-requests.js";
+import { reportLimits } from "./limits.js";
+
+export async function originOf(known: KnownRun): Promise<ResultsPage["origin"]> {
+  const { run, paths } = known;
+  const starts = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
+  const { folder = "", git, user, host } = starts.at(-1) ?? {};
+  const cwd = run.place?.cwd ?? folder;
+  const [record, observed] = await Promise.all([
+    FileRecord.read(known, cwd),
+    observationsOf(known, cwd),
+  ]);
+  const files = [run.pythonFile ?? [], ...(record.watched?.sources ?? []).map(([path]) => path)];
+  const pythons = [...observed.environments.values()].flat();
+  const versions = [
+    ...starts.flatMap((one) => [`acme ${one.versions?.acme}`, `Node ${one.versions?.node}`]),
+    ...pythons.flatMap(({ version, packages }) =>
+      Object.entries({ Python: version, ...packages }).map((pair) => pair.join(" ")),
+    ),
+  ];
+  const commands = starts.map(({ command = [] }) => commandLine(command.map(String)));
+  const shownFiles = distinct(files.flat().map((path) => relative(cwd, path)));
+  const facts: [string, string | undefined][] = [
+    ["Command", distinct(commands).slice(-reportLimits.starts).join("\n")],
+    ["Working directory", folder],
+    ["Started", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
+    ["By", user && `${user} on ${host}`],
+    ["Function", run.function],
+    ["Source files", firstOf(shownFiles, ", ", reportLimits.sourceFiles)],
+    ["Code hash", run.code.at(-1)?.sha256],
+    ["Git commit", git && `${git.commit}${git.modified ? ", with uncommitted changes" : ""}`],
+    ["Versions", distinct(versions).join(", ")],
+    ["Seed", String(run.seed ?? 0)],
+  ];
+  return facts.flatMap(([name, text]) => (text ? [[name, text] as const] : []));
+}
+
+const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
+
+/** Shell lines, in which people set variables and passwords. */
+const privateFlags = /^--(?:prologue|then)$/;
+
+/** The command as it was typed, without the values of environment variables. */
+export function commandLine([node = "", script = "", ...args]: readonly string[]): string {
+  const isOurs = /(?:^|\/)acme(?:\.js)?$/.test(script);
+  if (isOurs && args[0] === "serve") return "acme_js, from Python";
+  const words = args.map((word, at) => {
+    const [flag = ""] = word.split("=", 1);
+    if (privateFlags.test(args[at - 1] ?? "")) return "…";
+    if (privateFlags.test(flag) && flag !== word) return `${flag}=…`;
+    if (args[at - 1] === "--env") return `${flag}=…`;
+    const hidden = word
+      .replace(/^(--env=[^=]*=).*/s, "$1…")
+      // As in `sh -c 'KEY=secret run'`; names of inputs stand at the start of their word.
+      .replace(/(?<=[\s'"])([A-Z_][A-Z\d_]+=)\S+/g, "$1…")
+      .replace(/^([A-Z_][A-Z\d_]+=)\S+(?=\s)/, "$1…");
+    return shortenEnd(hidden, reportLimits.errorChars);
+  });
+  const program = isOurs ? ["acme"] : [node.replace(/.*\//, ""), script];
+  return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");
+}
+
+/** Of the latest start. @param rows - the positions of the calls that the report has */
+export async function requestsOf(
+  known: KnownRun,
+  rows: readonly number[],
+): Promise<ResultsPage["requests"]> {
+  const options = await earlierOptions(known.paths);
+  const own = orElse(() => storedRequests(known), undefined);
+  const ofRows = (values: readonly number[] | undefined, unit = 1) =>
+    values && rows.map((row) => (values[row] ?? 0) / unit);
+  const { timeLimitMs, memPerWorker, walltime } = options;
+  const first = (...all: [string, Requested["amount"] | undefined][]): Requested | undefined =>
+    all.flatMap(([what, amount]) => (amount ? { what, amount } : []))[0];
+  return definedOnly({
+    seconds: first(
+      ["time limit", ofRows(own?.timeLimitMs?.values, 1_000) ?? (timeLimitMs ?? 0) / 1_000],
+      ["walltime of a job", walltimeSeconds(walltime)],
+    ),
+    bytes: first(
+      ["requested", ofRows(own?.memPerCall?.values) ?? taskNeeds(options).memoryBytes],
+      ["memory of a worker", orElse(() => (memPerWorker ? parseBytes(memPerWorker) : 0), 0)],
+    ),
+  }) as ResultsPage["requests"];
+}
+
+/** Undefined for `90` and `12:00`, which each batch system reads in its own way. */
+function walltimeSeconds(walltime: string | number | undefined): number | undefined {
+  if (typeof walltime !== "string") return walltime;
+  if (/^\s*\d+(?::\d+)?\s*$/.test(walltime)) return undefined;
+  return orElse(() => parseDurationMs(walltime) / 1_000, undefined);
+}

@@ -1,0 +1,186 @@
+// Writes the report of a run: one HTML file, made from the run folder alone.
+// How the page looks is the dashboard's business.
+import { open, readFile } from "node:fs/promises";
+import { createRequire } from "node:module";
+import { dirname, resolve } from "node:path";
+import { publishBytes } from "@acme/hdf5";
+import { checkOptions, expectKind } from "@acme/protocol";
+import { filledPage, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
+import {
+  findRun,
+  folderOf,
+  holdsSeveral,
+  type KnownRun,
+  openTable,
+  RunState,
+  type RunTarget,
+  statOf,
+  type WhichRun,
+} from "@acme/runs";
+import { shellQuote } from "@acme/runtime/text";
+import { ReportError } from "../../report.js";
+import { describeCalls, type RunDescription } from "../status/describe-run.js";
+import type { RunEnd } from "../status/records.js";
+import { readOutputs, readPreviews } from "./call-details.js";
+import { describeCauses, rowsByCause } from "./failure-groups.js";
+import { reportLimits } from "./limits.js";
+import { type PageTable, readPageTable } from "./page-table.js";
+import { fitting, rowsByPriority } from "./row-priority.js";
+import { originOf, requestsOf } from "./run-origin.js";
+
+const require = createRequire(import.meta.url);
+
+/** Options of {@link writeReport}. */
+export interface WriteReportOptions extends WhichRun {
+  /** The file to write. Default: `report.html` in the run folder. */
+  readonly file?: string | undefined;
+}
+
+/**
+ * Writes one self-contained HTML file with the table, plots, failures, time and memory of a run. Also works during
+ * the run, after a crash and after `tidy`. Replaces an earlier report, but no other file.
+ *
+ * @param target - the run folder, or the map
+ * @returns the absolute path of the file
+ * @throws NoRunError if there is no run; ReportError if the file cannot be written
+ * @example
+ * ```ts
+ * console.log(await writeReport("results"));
+ * ```
+ */
+export async function writeReport(
+  target: RunTarget,
+  options: WriteReportOptions = {},
+): Promise<string> {
+  checkOptions(["name", "file"], options);
+  const { name, file } = options;
+  if (file !== undefined) expectKind(["the file of writeReport()", file], "text", '"run.html"');
+  const known = await findRun(folderOf(target), { name });
+  return writeReportOf(known, { path: file === undefined ? undefined : resolve(file) });
+}
+
+/** @param how - `end`: that of a detached run, which its folder does not record yet */
+export async function writeReportOf(
+  known: KnownRun,
+  { path = known.paths.report, end }: { path?: string | undefined; end?: RunEnd },
+): Promise<string> {
+  await refuseOtherFile(path);
+  const page = await pageOf(known, end);
+  const template = require.resolve("@acme/dashboard/page/results.html");
+  // A log or the last words of a coordinator may quote the dashboard's link.
+  const data = pageJson(page).replace(/([?&]token=)[\w.~%-]+/g, "$1…");
+  const html = filledPage(await readFile(template, "utf8"), `${page.function} – acme`, data);
+  await publishBytes(path, [Buffer.from(html)], { replace: true }).catch((error: Error) => {
+    throw new ReportError(path, `${error.message}. Name a file in another folder`, error);
+  });
+  return path;
+}
+
+/** The build puts it into the first lines of the page. */
+const mark = '<meta name="generator" content="acme results">';
+
+async function refuseOtherFile(path: string): Promise<void> {
+  const [folder, there] = [dirname(path), path].map(statOf);
+  if (!folder?.isDirectory()) throw new ReportError(path, `there is no folder ${dirname(path)}`);
+  if (there === undefined || (there.isFile() && there.size === 0)) return;
+  if (!there.isFile()) throw new ReportError(path, "that is not a file; name one, as report.html");
+  const file = await open(path).catch((error: Error) => {
+    throw new ReportError(path, `${error.message}. Name another file`, error);
+  });
+  const { buffer } = await file.read().finally(() => file.close());
+  if (buffer.includes(mark)) return;
+  throw new ReportError(path, "the file exists and is not a report; delete it or name another");
+}
+
+async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<ResultsPage> {
+  const { folder } = known.paths;
+  const { name } = known.run;
+  const state = await RunState.load(known);
+  const calls = await state.calls();
+  const run = await describeCalls(state, calls);
+  const opened = await openTable(state, calls);
+  const table = await readPageTable(opened);
+  const causes = rowsByCause(table);
+  const kept = fitting(table, rowsByPriority(table, causes));
+  const rows = kept.toSorted((a, b) => a - b);
+  const status = table.fixed("status");
+  const countOf = (wanted: string) => status.filter((one) => one === wanted).length;
+  const counts = { done: countOf("done"), failed: countOf("failed"), missing: countOf("missing") };
+  const arrays = await readPreviews(
+    state,
+    kept.filter((row) => status[row] === "done"),
+  );
+  const withLogs = kept.map((at) => ({ at, hasFailed: status[at] === "failed" }));
+  const cause = end?.cause ?? run.detached?.cause;
+  const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
+  return {
+    function: run.function,
+    folder,
+    madeMs: Date.now(),
+    state: end?.state ?? stateOf(run, counts),
+    counts,
+    totalSeconds: run.totalSeconds,
+    warnings: [
+      ...new Set([cause ?? [], opened.warnings, lostText(run), earlierCodeText(run)].flat()),
+    ],
+    advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
+    notes: [...sampleNotes(table, kept), ...table.notes, ...otherNotes(causes.length, arrays)],
+    columns: table.columns.map((one) => ({
+      ...one,
+      values: rows.map((at) => one.values[at] ?? null),
+    })),
+    outputs: await readOutputs(state, withLogs),
+    previews: arrays.previews,
+    failures: describeCauses(table, causes),
+    requests: await requestsOf(known, rows),
+    origin: await originOf(known),
+    runWords: [folder, ...nameWords].map(shellQuote).join(" "),
+  };
+}
+
+function stateOf(run: RunDescription, { failed, missing }: ResultsPage["counts"]): string {
+  if (run.detached !== null) return run.detached.state;
+  if (run.computedBy !== null) return "running";
+  if (missing > 0 || run.calls === null) return "interrupted";
+  return failed > 0 ? "failed" : "done";
+}
+
+const lostText = ({ lost }: RunDescription): string[] =>
+  lost === 0 ? [] : [`the container links to result files that are missing (${lost})`];
+
+function earlierCodeText({ ofEarlierCode, done }: RunDescription): string[] {
+  if (ofEarlierCode === 0) return [];
+  return [
+    `an earlier version of the code made ${ofEarlierCode} of the ${done} results; --update computes them again`,
+  ];
+}
+
+function waitingText({ detached }: RunDescription): string | undefined {
+  const { text, advice } = detached?.waitingFor ?? {};
+  return text && [`waiting for ${text}`, advice ?? []].flat().join("; ");
+}
+
+function sampleNotes(table: PageTable, kept: readonly number[]): string[] {
+  if (kept.length === table.count) return [];
+  const status = table.fixed("status");
+  const failed = status.filter((one) => one === "failed").length;
+  const shown = kept.filter((row) => status[row] === "failed").length;
+  const grouped = (count: number) => count.toLocaleString("en");
+  const ofFailed = shown === failed ? "all" : `${grouped(shown)} of ${grouped(failed)}`;
+  return [
+    `The table, the plots and the download have a sample of ${grouped(kept.length)} of ` +
+      `${grouped(table.count)} calls. It includes ${failed === 0 ? "" : `${ofFailed} failed calls and `}` +
+      "the lowest and highest values of each result, of time and of memory. " +
+      "acme results --table prints all rows.",
+  ];
+}
+
+function otherNotes(causes: number, arrays: { shown: number; isCut: boolean }): string[] {
+  const most = reportLimits.causes;
+  const megabytes = Math.round(reportLimits.resultBytes / 1e6);
+  return [
+    causes > most && `Only the ${most} most frequent of ${causes} causes of failure are listed.`,
+    arrays.isCut && arrays.shown > 0 && `Arrays are shown for ${arrays.shown} of the calls.`,
+    arrays.isCut && arrays.shown === 0 && `Results of over ${megabytes} MB have no preview.`,
+  ].filter((note) => note !== false);
+}

@@ -1,0 +1,226 @@
+// Gives the cells of a table's column their type. What is ambiguous is reported, never guessed in
+// silence. Reads no files.
+import {
+  convertText,
+  findSameNumber,
+  isMissingText,
+  looksLikeFalse,
+  looksLikeName,
+  looksLikePythonConstant,
+  parseInputNumber,
+  pythonNumber,
+  type ValueType,
+} from "@acme/config";
+import { shortenMiddle } from "@acme/runtime/text";
+import { tableLimits } from "./limits.js";
+import { looksLikeNumber, withoutGrouping, withPoint } from "./number-spellings.js";
+import { type Line, TableError, type TableFile } from "./table-cells.js";
+import { endsWithTotal } from "./total-row.js";
+
+export interface ColumnPlace {
+  readonly name: string;
+  readonly at: number;
+}
+
+/** The rows below the header, and how they are to be read. */
+export interface TableReader extends Omit<TableFile, "lines"> {
+  readonly path: string;
+  readonly rows: readonly Line[];
+  readonly texts: boolean;
+  readonly onWarning: (message: string) => void;
+  readonly advice: "program" | "shell" | undefined;
+  /** The values are for a Python function, for which `1.0` is a float and `1` an int. */
+  readonly isPython: boolean;
+}
+
+/**
+ * One value for each row.
+ *
+ * @throws TableError for a cell that is not of the stated type
+ */
+export function readColumn(
+  column: ColumnPlace,
+  stated: ValueType | undefined,
+  reader: TableReader,
+): unknown[] {
+  if (stated !== undefined) return readAs(stated, column, reader);
+  if (reader.texts) return numberCells(column, reader) ?? writtenCells(column, reader);
+  const stored = reader.storedTypes[column.at];
+  if (stored === "text" && reader.isWorkbook) tellOfStoredText(column, reader);
+  return stored === undefined ? readInferred(column, reader) : readAs(stored, column, reader);
+}
+
+const writtenCells = ({ at }: ColumnPlace, { rows }: TableReader): string[] =>
+  rows.map(({ cells }) => cells[at] as string);
+
+const hasDecimalComma = (cells: readonly string[], { hasCommas }: TableReader): boolean =>
+  hasCommas && cells.some((cell) => cell.includes(","));
+
+/** The cells with a decimal point and without thousands separators; undefined unless all are numbers. */
+function numberCells(column: ColumnPlace, reader: TableReader): string[] | undefined {
+  let cells = writtenCells(column, reader);
+  if (hasDecimalComma(cells, reader)) cells = cells.map(withPoint);
+  // Without a decimal comma, `123 456` with an ordinary space may as well be a phone number.
+  else if (reader.hasCommas && cells.some((cell) => /[\u00a0\u202f\u2009\u2212'’]/.test(cell))) {
+    cells = cells.map(withoutGrouping);
+  }
+  const given = cells.filter((cell) => !isMissingText(cell));
+  const areNumbers = given.every((cell) => parseInputNumber(cell) !== undefined);
+  return given.length > 0 && areNumbers ? cells : undefined;
+}
+
+/** The cells as `convertText` needs them for that type. */
+function cellsFor(type: ValueType, column: ColumnPlace, reader: TableReader): string[] {
+  const written = writtenCells(column, reader);
+  if (type === "text" || type === "boolean") return written;
+  return written.map(hasDecimalComma(written, reader) ? withPoint : withoutGrouping);
+}
+
+const canBe = (type: ValueType, column: ColumnPlace, reader: TableReader): boolean =>
+  cellsFor(type, column, reader).every((cell) => convertText(cell, type) !== undefined);
+
+function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unknown[] {
+  const { path, rows, isPython } = reader;
+  const cells = cellsFor(type, column, reader);
+  const values = cells.map((cell, at) => {
+    const value = convertText(cell, type, isPython);
+    if (value !== undefined) return value;
+    const written = JSON.stringify(rows[at]?.cells[column.at]);
+    const why = `${column.name} must be ${type === "int" ? "an" : "a"} ${type}, but is ${written}`;
+    throw new TableError(path, rows[at]?.line, why);
+  });
+  if (type !== "text") tellOfThousands(column, reader);
+  return values;
+}
+
+function readInferred(column: ColumnPlace, reader: TableReader): unknown[] {
+  const written = writtenCells(column, reader);
+  const cells = numberCells(column, reader);
+  if (cells === undefined) {
+    const doubt = reader.isPython ? pythonDoubt(column, reader) : javaScriptDoubt(column, reader);
+    if (doubt === undefined) tellOfText(column, reader);
+    else tell(column, doubt, reader);
+    return written.map((cell) => (cell === "n/a" ? null : cell));
+  }
+  const same = findSameNumber(cells, reader.isPython);
+  if (same !== undefined) {
+    const what = `stays text, since ${same.join(" and ")} would become one number`;
+    tell(column, `${what}; ${typeAdvice("number", column, reader)}`, reader);
+    return written;
+  }
+  const sample = cells.find(looksLikeName);
+  if (sample !== undefined) {
+    const what = `has ${sample}, which was read as ${Number(sample)}`;
+    tell(column, `${what}; ${typeAdvice("text", column, reader)}`, reader);
+  }
+  tellOfThousands(column, reader);
+  return cells.map((cell) => {
+    const value = parseInputNumber(cell) ?? Number.NaN;
+    return reader.isPython ? pythonNumber(value, cell) : value;
+  });
+}
+
+const tell = ({ name }: ColumnPlace, what: string, { path, onWarning }: TableReader): void =>
+  onWarning(`${path}: ${name} ${what}`);
+
+function typeAdvice(type: ValueType, { name }: ColumnPlace, { advice }: TableReader): string {
+  const word = `${name}=${type}`;
+  const flag = `--type ${/^[\w=.-]+$/.test(word) ? word : JSON.stringify(word)}`;
+  const option = `types: { ${JSON.stringify(name)}: "${type}" }`;
+  return `for ${type} values give ${advice === "shell" ? flag : option}`;
+}
+
+function javaScriptDoubt(column: ColumnPlace, reader: TableReader): string | undefined {
+  const no = writtenCells(column, reader).find(looksLikeFalse);
+  const advice = typeAdvice("boolean", column, reader);
+  return no && `stays text, and the text ${no} is truthy in JavaScript; ${advice}`;
+}
+
+/** `None`, `True` and `False` have always arrived as text, and functions compare them as such. */
+function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefined {
+  const cells = writtenCells(column, reader);
+  const keep = typeAdvice("text", column, reader);
+  const constant = cells.find(looksLikePythonConstant);
+  if (constant === undefined) {
+    const long = cells.find((cell) => /^-?[1-9]\d*$/.test(cell) && !Number.isSafeInteger(+cell));
+    if (long === undefined || !canBe("int", column, reader)) return undefined;
+    return `stays text, since ${long} is taken for an id; ${typeAdvice("int", column, reader)}, ${keep}`;
+  }
+  const type = (["number", "boolean"] as const).find((each) => canBe(each, column, reader));
+  const isNone = /^n/i.test(constant);
+  let how = "to mix it with text, give the rows as JSON, which has null, true and false";
+  if (type !== undefined) how = `${typeAdvice(type, column, reader)}, which converts it`;
+  else if (isNone && !reader.isWorkbook) how = "for Python's None write n/a in the cell";
+  return `has ${constant}, which arrives as the text '${constant}'; ${how}; ${keep}`;
+}
+
+/** Spreadsheets show the text `34` almost like the number, and imports often leave whole columns so. */
+function tellOfStoredText(column: ColumnPlace, reader: TableReader): void {
+  const doubt = reader.isPython ? pythonDoubt(column, reader) : undefined;
+  const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
+  // `007` and `1.10` are stored as text in order to keep their digits.
+  const isMeant = (cell: string) => /^\d+(?:\.\d+)?$/.test(cell) && String(Number(cell)) !== cell;
+  const areNumbers = given.length > 0 && given.every(looksLikeNumber) && !given.some(isMeant);
+  if (doubt !== undefined) tell(column, doubt, reader);
+  else if (areNumbers) {
+    const how = canBe("number", column, reader)
+      ? typeAdvice("number", column, reader)
+      : "convert the cells to numbers there";
+    const what = `stays text, since the workbook stores ${given[0]} as text`;
+    tell(column, `${what}; ${how}; ${typeAdvice("text", column, reader)}`, reader);
+  }
+}
+
+/** Where commas are decimal, `1.234` may be a whole number. */
+function tellOfThousands(column: ColumnPlace, reader: TableReader): void {
+  if (!reader.hasCommas) return;
+  const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
+  const example = given.find((cell) => cell.includes("."));
+  if (example === undefined || !given.every((cell) => /^-?[1-9]\d{0,2}(\.\d{3})?$/.test(cell))) {
+    return;
+  }
+  const what =
+    `has ${example}, which was read as a fraction. If it is ${example.replace(".", "")}, ` +
+    "save the column without thousands separators";
+  tell(column, what, reader);
+}
+
+/** One typing error makes text of a column of numbers, and `"34" + 1` is `"341"`. */
+function tellOfText(column: ColumnPlace, reader: TableReader): void {
+  const cellOf = ({ cells }: Line) => cells[column.at] as string;
+  const given = reader.rows.filter((row) => !isMissingText(cellOf(row)));
+  const others = given.filter((row) => parseInputNumber(cellOf(row)) === undefined);
+  const words = others.filter((row) => !looksLikeNumber(cellOf(row)));
+  // Ids are meant to be text.
+  const areIds = others.every((row) => /^\d+$/.test(cellOf(row)));
+  const [first = others[0]] = words;
+  if (first === undefined || words.length > given.length / 2 || areIds) return;
+  const advice =
+    words.length > 0 ? mixedAdvice(column, reader) : ". Save it as plain numbers, such as -1250.5";
+  const where = `line ${first.line} says ${JSON.stringify(cellOf(first))}`;
+  tell(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
+}
+
+/** A column has one type, but a parameter such as `max_features` takes both words and numbers. */
+function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
+  if (advice !== "shell") return "";
+  const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";
+  return (
+    ". Correct that cell; or, to mix numbers and text, give the rows as JSON Lines " +
+    `(--input rows.jsonl#rows) or the values as a list (--input ${input}=auto,0.5)`
+  );
+}
+
+/** Warns if the last row seems to sum up the others. */
+export function tellOfTotal(columns: readonly ColumnPlace[], reader: TableReader): void {
+  const { path, rows, onWarning } = reader;
+  const numbersOf = (column: ColumnPlace) =>
+    cellsFor("number", column, reader).map((cell) => parseInputNumber(cell) ?? Number.NaN);
+  if (!endsWithTotal(rows, () => columns.map(numbersOf))) return;
+  const { line, cells } = rows.at(-1) as Line;
+  const shown = shortenMiddle(cells.filter((cell) => cell !== "").join(", "), tableLimits.rowChars);
+  onWarning(
+    `${path}: line ${line} (${shown}) looks like a total, but is read as a row like the others; ` +
+      "delete it if it is one",
+  );
+}

@@ -1,0 +1,148 @@
+// Tables as people keep them, for maps over their rows: participants.tsv of BIDS, and what spreadsheets
+// save. Finds the header and names the columns; column-values.ts gives them types.
+
+import { type ValueType, valueTypes } from "@acme/config";
+import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
+import { type ColumnPlace, readColumn, type TableReader, tellOfTotal } from "./column-values.js";
+import { type Line, TableError } from "./table-cells.js";
+import { readTableFile } from "./table-file.js";
+
+/** One table row, with a field per column. */
+export type TableRow = Record<string, string | number | null>;
+
+/** Options of {@link readTable}. */
+export interface ReadTableOptions {
+  /** Whether to keep all values as text. By default numeric columns become numbers. */
+  readonly texts?: boolean | undefined;
+  /** Explicit column types by name, such as `{ sample: "text", ok: "boolean" }`. */
+  readonly types?: Readonly<Record<string, ValueType>> | undefined;
+  /** Receives warnings about ambiguous values; default: a process warning. */
+  readonly onWarning?: ((message: string) => void) | undefined;
+  /**
+   * Whether a column will be used; default: all are. A workbook's formula without a stored value is an
+   * error in a used column, and a warning in the others.
+   */
+  readonly usesColumn?: ((name: string) => boolean) | undefined;
+  /** Whether warnings suggest API options (`"program"`, the default) or flags of `acme map` (`"shell"`). */
+  readonly advice?: "program" | "shell" | undefined;
+}
+
+const tableNames = Object.keys({
+  texts: true,
+  types: true,
+  onWarning: true,
+  usesColumn: true,
+  advice: true,
+} satisfies Record<keyof ReadTableOptions, true>);
+
+/**
+ * Reads a CSV, TSV or `.xlsx` table with a header line into one object per row. Text files may use tabs, semicolons or
+ * commas, in UTF-8, UTF-16 or Windows-1252; of a workbook, the first visible sheet is read, or the one named as in
+ * `book.xlsx#Sheet`. Empty rows and columns are skipped.
+ * Row names from R and pandas become the column `index`, unless they only number the rows.
+ *
+ * A column is numeric if all its values convert without loss: `007`, or `1.10` next to `1.1`, keep it text. With
+ * semicolons, `12,5` is a number. Missing values (`n/a`, `NA`, `NaN`, empty) are NaN in numeric columns; elsewhere
+ * `n/a` is null. Tables from `acme results --table` keep their types, and their formula escapes are removed.
+ *
+ * @throws TableError with file and line; file system errors
+ * @example
+ * ```ts
+ * const subjects = readTable("participants.tsv"); // [{ participant_id: "sub-01", age: 34 }, …]
+ * await new ParallelMap(({ participant_id, age }) => fit(participant_id, age), subjects).compute();
+ * ```
+ */
+export function readTable<Row extends object = TableRow>(
+  path: string,
+  options: ReadTableOptions = {},
+): Row[] {
+  return readRows(path, options, false) as Row[];
+}
+
+/** @internal For `acme map`: the rows of {@link readTable}, in which `1.0` stays a float for Python. */
+export const readTableForPython = (path: string, options: ReadTableOptions): object[] =>
+  readRows(path, options, true);
+
+function readRows(path: string, options: ReadTableOptions, isPython: boolean): object[] {
+  expectKind(["the file of readTable()", path], "text", 'readTable("subjects.csv")');
+  checkOptions(tableNames, options);
+  const { texts = false, types = {}, onWarning = warn, usesColumn = () => true, advice } = options;
+  const stated = new Map(Object.entries(types));
+  for (const [name, type] of stated) {
+    if (valueTypes.includes(type)) continue;
+    throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
+  }
+  const { lines, ...format } = readTableFile(path, { onWarning, usesColumn });
+  const [header, ...rows] = lines;
+  if (header === undefined) throw new TableError(path, undefined, "the file is empty");
+  const reader = { ...format, path, rows, texts, onWarning, advice, isPython };
+  const columns = [...rowNames(header, reader), ...columnsOf(path, header, rows)];
+  // On the command line a type may be meant for another input.
+  const unknown = [...stated.keys()].find((name) => !columns.some((one) => one.name === name));
+  if (unknown !== undefined && advice !== "shell") {
+    const names = columns.map(({ name }) => name).join(", ");
+    throw new TableError(path, header.line, `types names ${unknown}, but the columns are ${names}`);
+  }
+  const read = columns.map((column) => readColumn(column, stated.get(column.name), reader));
+  tellOfTotal(columns, reader);
+  return rows.map((_, row) => {
+    return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]]));
+  });
+}
+
+const warn = (message: string): void => process.emitWarning(message, "AcmeWarning");
+
+/** R and pandas write row names as a first column without a name. */
+function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader): ColumnPlace[] {
+  const counts = (from: number) => rows.every(({ cells }, at) => cells[0] === String(from + at));
+  const isEmpty = rows.every(({ cells }) => cells[0] === "");
+  if (names[0] !== "" || isEmpty || counts(0) || counts(1)) return [];
+  let name = "index";
+  while (names.includes(name)) name += "_";
+  onWarning(`${path}: the first column has no name, and is called ${name}`);
+  return [{ name, at: 0 }];
+}
+
+function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPlace[] {
+  const { cells: names, line } = header;
+  const places = names.map((name, at) => ({ name, at })).filter(({ name }) => name !== "");
+  for (const { line: at, cells } of rows) {
+    const isLonger = cells.slice(names.length).some((cell) => cell !== "");
+    if (cells.length >= names.length && !isLonger) continue;
+    const why =
+      `${counted(cells.length, "value")}, where line ${line} names ` +
+      `${counted(names.length, "column")}: ${names.join(", ")}`;
+    const isTitle = isLonger && places.length === 1;
+    throw new TableError(path, at, isTitle ? `${why}. Remove any lines above the header` : why);
+  }
+  // A title above the table leaves all columns but the first without a name.
+  const nameless = names.findIndex(
+    (name, at) => at > 0 && name === "" && rows.some(({ cells }) => cells[at] !== ""),
+  );
+  if (nameless > 0) {
+    const why = `column ${nameless + 1} has values and no name: give it one, or remove any lines above the header`;
+    throw new TableError(path, line, why);
+  }
+  const twice = places.find(({ name, at }) => names.indexOf(name) !== at);
+  if (twice !== undefined) {
+    const at = `${names.indexOf(twice.name) + 1} and ${twice.at + 1}`;
+    throw new TableError(path, line, `columns ${at} are both named ${twice.name}`);
+  }
+  const [first] = rows;
+  if (first !== undefined && places.every(({ name, at }) => isLike(name, first.cells[at]))) {
+    throw new TableError(
+      path,
+      line,
+      `the first line must name the columns, but ${JSON.stringify(places[0]?.name)} looks like the ` +
+        "values below: add a line with names",
+    );
+  }
+  return places;
+}
+
+/** `sub-01` and `sub-02`, 3 and 17. */
+function isLike(name: string, value = ""): boolean {
+  const shape = (text: string) => text.replaceAll(/\d+/g, "0");
+  return /\d/.test(name) && shape(name) === shape(value);
+}

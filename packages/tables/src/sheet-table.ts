@@ -1,0 +1,130 @@
+// Makes a table of the cells of a sheet: leaves out empty rows and columns, fills merged ranges, and
+// reports cells that have no usable value. Reads no files.
+import type { ValueType } from "@acme/config";
+import { counted } from "@acme/runtime/text";
+import { tableLimits } from "./limits.js";
+import { TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { addressOf, type Sheet, type SheetCell } from "./workbook.js";
+
+/** The rows and columns that have values, by their numbers in the sheet, and the cells where they cross. */
+interface Grid {
+  readonly rows: readonly number[];
+  readonly columns: readonly number[];
+  readonly cells: (SheetCell | undefined)[][];
+}
+
+/** @param file - for messages @throws TableError */
+export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
+  if (sheet.doubt !== undefined) use.onWarning(`${file}: ${sheet.doubt}`);
+  const grid = gridOf(sheet.cells.filter(hasValue), file);
+  fillMerged(grid, sheet, file);
+  refuseNameless(grid, file);
+  reportMissingValues(grid, sheet, file, use);
+  const hidden = grid.rows.filter((row) => sheet.hiddenRows.has(row));
+  if (hidden.length > 0) {
+    use.onWarning(
+      `${file}: rows that are hidden or filtered out are read too (${counted(hidden.length, "row")}, ` +
+        `first row ${hidden[0]}); delete them to leave them out`,
+    );
+  }
+  const lines = grid.rows.map((line, at) => {
+    return { line, cells: (grid.cells[at] ?? []).map((cell) => cell?.text ?? "") };
+  });
+  const body = grid.cells.slice(1);
+  const storedTypes = grid.columns.map((_, at): ValueType | undefined => {
+    const areAll = (kind: string) => body.every((row) => (row[at]?.kind ?? kind) === kind);
+    if (areAll("text")) return "text";
+    return areAll("boolean") ? "boolean" : undefined;
+  });
+  return { lines, hasCommas: false, storedTypes, isWorkbook: true };
+}
+
+const hasValue = ({ kind }: SheetCell): boolean => kind !== "error" && kind !== "uncomputed";
+
+function gridOf(given: readonly SheetCell[], file: string): Grid {
+  const sorted = (numbers: number[]) => [...new Set(numbers)].sort((a, b) => a - b);
+  const rows = sorted(given.map(({ row }) => row));
+  const columns = sorted(given.map(({ column }) => column));
+  if (rows.length * columns.length > tableLimits.sheetCells) {
+    const why =
+      `a sheet may have ${tableLimits.sheetCells} cells at most, but this one has values in ` +
+      `${rows.length} rows and ${columns.length} columns: split it, or delete stray cells`;
+    throw new TableError(file, undefined, why);
+  }
+  const cells = rows.map(() => new Array<SheetCell | undefined>(columns.length).fill(undefined));
+  for (const cell of given) {
+    (cells[firstFrom(rows, cell.row)] as SheetCell[])[firstFrom(columns, cell.column)] = cell;
+  }
+  return { rows, columns, cells };
+}
+
+/** The index of the first of the ascending numbers that is at least `least`. */
+function firstFrom(numbers: readonly number[], least: number): number {
+  let low = 0;
+  let high = numbers.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((numbers[middle] as number) < least) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** A merged range stores its value in its first cell alone, and shows it across all. */
+function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: string): void {
+  let filled = 0;
+  for (const [first, last] of merges) {
+    const top = firstFrom(rows, first.row);
+    const bottom = firstFrom(rows, last.row + 1);
+    const left = firstFrom(columns, first.column);
+    const right = firstFrom(columns, last.column + 1);
+    const cell = cells[top]?.[left];
+    if (cell?.row !== first.row || cell.column !== first.column) continue;
+    if (top === 0 && right - left > 1) {
+      const why =
+        `the first row must name each column, but ${addressOf(first)}:${addressOf(last)} is merged: ` +
+        "remove any rows above the header, or give each column a name of its own";
+      throw new TableError(file, first.row, why);
+    }
+    filled += (bottom - top) * (right - left);
+    if (filled > rows.length * columns.length) {
+      throw new TableError(file, first.row, "merged ranges overlap: unmerge them, or save as CSV");
+    }
+    for (const row of cells.slice(top, bottom)) row.fill(cell, left, right);
+  }
+}
+
+/** The first column may have no name: R and pandas write row names there. */
+function refuseNameless({ rows, cells }: Grid, file: string): void {
+  const at = cells[0]?.indexOf(undefined, 1) ?? -1;
+  const cell = at < 0 ? undefined : cells.find((row) => row[at] !== undefined)?.[at];
+  if (cell === undefined) return;
+  const why =
+    `cell ${addressOf(cell)} has a value, but its column has no name: give it one, clear the cell, ` +
+    "or remove any rows above the header";
+  throw new TableError(file, rows[0], why);
+}
+
+/** Formulas without a result, and errors such as `#DIV/0!`: one message for each column and kind. */
+function reportMissingValues(grid: Grid, sheet: Sheet, file: string, use: TableUse): void {
+  const names = new Map(grid.columns.map((column, at) => [column, grid.cells[0]?.[at]?.text]));
+  const reported = new Set<string>();
+  for (const cell of sheet.cells) {
+    if (hasValue(cell) || reported.has(`${cell.kind} ${cell.column}`)) continue;
+    reported.add(`${cell.kind} ${cell.column}`);
+    const name = names.get(cell.column);
+    const where = `cell ${addressOf(cell)}${name === undefined ? "" : ` (${name})`}`;
+    const isUsed = name !== undefined && use.usesColumn(name);
+    if (cell.kind === "error") {
+      if (isUsed) use.onWarning(`${file}: ${where} shows ${cell.text}, which is read as empty`);
+      continue;
+    }
+    const what = `${where} has a formula without a stored value`;
+    const isInHeader = cell.row <= (grid.rows[0] ?? cell.row);
+    if (isUsed || isInHeader) {
+      const advice = "open the workbook in a spreadsheet program, recalculate it and save it";
+      throw new TableError(file, cell.row, `${what}: ${advice}`);
+    }
+    use.onWarning(`${file}: ${what}; no call uses that column, so the cell is read as empty`);
+  }
+}

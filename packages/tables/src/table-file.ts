@@ -1,0 +1,141 @@
+// Reads the cells of a table from a text file or a workbook, with the line of each row.
+// What the cells mean is decided in read-table.ts.
+import { existsSync, readFileSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { decodeText, type ValueType } from "@acme/config";
+import { isResultsTable, unescaped } from "@acme/runs";
+import { tableLimits } from "./limits.js";
+import { tableOfSheet } from "./sheet-table.js";
+import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { readSheet } from "./workbook.js";
+
+/** @param path - of a file, or `book.xlsx#Sheet` @throws TableError, ConfigError; errors of the file system */
+export function readTableFile(path: string, use: TableUse): TableFile {
+  const [, file = path, sheet] = (!existsSync(path) && /^(.+?\.xls[xm])#(.*)$/is.exec(path)) || [];
+  if (statSync(file).size > tableLimits.fileBytes) {
+    const limit = `${tableLimits.fileBytes / 2 ** 20} MiB`;
+    const why = `a table may have ${limit} at most: split it, or leave out columns that calls do not need`;
+    throw new TableError(path, undefined, why);
+  }
+  const bytes = readFileSync(file);
+  const start = bytes.toString("latin1", 0, 100);
+  const [, why] = otherFormats.find(([pattern]) => pattern.test(start)) ?? [];
+  if (why !== undefined) throw new TableError(path, undefined, why);
+  if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
+    return tableOfSheet(readSheet(bytes, path, sheet), path, use);
+  }
+  return readText(bytes, path, use.onWarning);
+}
+
+/** By their first bytes. Read as text, they would give nonsense or an error about their encoding. */
+const otherFormats: readonly (readonly [RegExp, string])[] = [
+  [
+    /^\xd0\xcf.\xe0\xa1\xb1/s,
+    "this is an .xls workbook, or one with a password: save it as .xlsx without a password, or as CSV",
+  ],
+  [/^PK.*mimetype.*opendocument/s, "this is an OpenDocument file: save it as .xlsx or CSV"],
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the signature of gzip has one
+  [/^\x1f\x8b/, "this file is compressed: unpack it with gunzip"],
+  [
+    /^\{\s*"[^"]*"\s*:/,
+    "this is JSON, not CSV: parse it with JSON.parse(), or give acme map --input NAME.jsonl#rows",
+  ],
+];
+
+// The library is loaded on demand: most programs read no table.
+const require = createRequire(import.meta.url);
+
+const hasValues = ({ cells }: Line): boolean => cells.some((cell) => cell !== "");
+
+function readText(bytes: Buffer, path: string, onWarning: (message: string) => void): TableFile {
+  const { text, doubt } = decodeText(bytes, path);
+  if (doubt !== undefined) onWarning(doubt);
+  // Excel reads such a first line, and does not show it.
+  const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
+  const content = text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
+  const separator = declared ?? separatorOf(content);
+  const lines = parse(path, content, separator).filter(hasValues);
+  const [header, ...rows] = lines;
+  if (header && isResultsTable(header.cells)) {
+    // Line breaks inside its texts are as they were.
+    return readResultsTable(path, declared === undefined ? text : content, separator);
+  }
+  // R's write.table quotes the names, and writes none above the row names.
+  const isShifted = rows.every(({ cells }) => cells.length === (header?.cells.length ?? 0) + 1);
+  if (header && rows.length > 0 && isShifted && separator === "\t" && content.startsWith('"')) {
+    lines[0] = { ...header, cells: ["", ...header.cells] };
+  }
+  return { lines, hasCommas: separator === ";", storedTypes: [] };
+}
+
+/** The table of a run: its escapes are undone, and quotes mark texts that look like something else. */
+function readResultsTable(path: string, text: string, separator: string): TableFile {
+  const quotedColumns = new Set<number>();
+  let hasBareText = false;
+  const records = parse(path, text, separator, (cell, { quoting, index, records: row }) => {
+    if (quoting && row > 0) quotedColumns.add(index);
+    hasBareText ||= !quoting && /^(?:done|failed|missing)$/.test(cell);
+    return unescaped(cell);
+  });
+  const lines = records.filter(hasValues);
+  const storedTypes = (lines[0]?.cells ?? []).map((_, at): ValueType | undefined => {
+    // Quotes mean nothing if another program has saved it again with all cells quoted.
+    if (hasBareText && quotedColumns.has(at)) return "text";
+    const given = lines.slice(1).flatMap(({ cells }) => cells[at] || []);
+    const areBooleans = given.length > 0 && given.every((cell) => /^(?:true|false)$/i.test(cell));
+    return areBooleans ? "boolean" : undefined;
+  });
+  return { lines, hasCommas: separator === ";", storedTypes };
+}
+
+const quoted = /"(?:[^"]|"")*"/g;
+
+/** The header tells; a file of one column has none, unless its first line is a title. */
+function separatorOf(text: string): string {
+  const bare = text.replaceAll(quoted, "x").trim();
+  const [header = ""] = bare.split("\n", 1);
+  const candidates = ["\t", ";", ","];
+  return (
+    candidates.find((each) => header.includes(each)) ??
+    candidates.find((each) => bare.includes(each)) ??
+    ","
+  );
+}
+
+/** Where a cell stands, and whether it has quotes. */
+interface CellPlace {
+  readonly quoting: boolean;
+  readonly index: number;
+  readonly records: number;
+}
+
+function parse(
+  path: string,
+  text: string,
+  delimiter: string,
+  read = (cell: string, _: CellPlace): string => cell,
+): Line[] {
+  const csv = require("csv-parse/sync") as typeof import("csv-parse/sync");
+  try {
+    const records = csv.parse(text, {
+      delimiter,
+      info: true,
+      // Tabs are blanks to it, and would be lost.
+      trim: delimiter !== "\t",
+      cast: (cell, place) => read(place.quoting ? cell : cell.trim(), place),
+      skip_empty_lines: true,
+      relax_column_count: true,
+      // Inches, and words in quotation marks, in files that never quote.
+      relax_quotes: true,
+    }) as unknown as { info: { lines: number }; record: string[] }[];
+    return records.map(({ info, record }) => {
+      return { line: info.lines - record.join("").split("\n").length + 1, cells: record };
+    });
+  } catch (cause) {
+    const { code, lines, message } = cause as Error & { code?: string; lines?: number };
+    if (code !== "CSV_QUOTE_NOT_CLOSED") throw new TableError(path, lines, message, cause);
+    const open = text.replaceAll(quoted, (part) => part.replaceAll(/[^\n]/g, " ")).indexOf('"');
+    const line = text.slice(0, open).split("\n").length;
+    throw new TableError(path, line, 'a quotation mark " opens here and never ends', cause);
+  }
+}
