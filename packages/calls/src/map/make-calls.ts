@@ -216,7 +216,7 @@ class TaskCalls {
         call.close();
       }
       this.report.usages.push(usage ?? null);
-      const daskMs = python === "dask" ? ((queued.own[0] as PythonReport)[3] ?? 0) : 0;
+      const daskMs = python === "dask" ? daskOutcome(queued).durationMs : 0;
       const elapsedMs = daskMs + performance.now() - startMs - call.setUpMs;
       this.#end(call, value, Math.max(elapsedMs, call.pythonMs));
       if (this.#flushing !== undefined) return;
@@ -238,7 +238,7 @@ class TaskCalls {
   #call(queued: QueuedCall): unknown {
     const { python } = this.#job;
     // Python has made the call already; the client has filled in its products.
-    if (python === "dask") checkProducts((queued.own[1] ?? []) as readonly FilePattern[]);
+    if (python === "dask") checkProducts(daskOutcome(queued).products);
     queued.prepare();
     const { context: call, inputs, checkMade } = queued;
     // A Python process says so itself, once it has imported the function.
@@ -368,6 +368,13 @@ class TaskCalls {
       return { status: "rejected", reason };
     }
   }
+}
+
+/** Names the values that replace the arguments of a call which a Dask worker has already made. */
+function daskOutcome({ own }: QueuedCall) {
+  const [report, products] = own as readonly [PythonReport, (readonly FilePattern[] | null)?];
+  const [_kind, _value, _shown, durationMs] = report;
+  return { durationMs: durationMs ?? 0, products: products ?? [] };
 }
 
 function throwIfCancelled(): void {

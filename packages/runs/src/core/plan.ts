@@ -119,12 +119,14 @@ class Planner {
       if (!calls.added.has(id)) this.#unfinished += 1;
       // A worker that was given up may still deliver a result, which is not the one asked for.
       if (redo.has(id)) this.#force(id);
-      this.#changesResults ||= hasCounted;
+      if (hasCounted) this.#changesResults = true;
       return false;
     }
     const causes = this.#causes(at, print, result);
     const cause = causes.find((one) => !hasCounted || this.#actsOn(one));
-    this.#changesResults ||= hasCounted === (cause !== undefined);
+    const becomesInvalid = hasCounted && cause !== undefined;
+    const becomesValid = !hasCounted && cause === undefined;
+    if (becomesInvalid || becomesValid) this.#changesResults = true;
     if (cause === undefined) {
       this.#keptRevisions.add(result.revision);
       for (const one of causes) this.#noteKept(id, one);
@@ -223,7 +225,7 @@ class Planner {
         // A change of the code that was accepted is not to be refused the next time.
         const isUsed = isPending || (group.kind === "code" && latest !== undefined);
         if (isUsed || isFirst) newVersions.add(path);
-        hasOtherFiles ||= isUsed && latest !== undefined;
+        if (isUsed && latest !== undefined) hasOtherFiles = true;
       }
     }
     return { newVersions: [...newVersions], hasOtherFiles };

@@ -23,7 +23,7 @@ export class CallKills {
     const isTime = forTime.test(error);
     const isMemory = !isTime && forMemory.some((words) => words.test(error));
     if (isMemory) this.lackMemory.add(id);
-    this.any ||= isMemory || isTime;
+    if (isMemory || isTime) this.any = true;
   }
 
   grown(id: number, { memoryBytes = 0 }: LargerEntry["size"] = {}): void {

@@ -67,6 +67,8 @@ export interface CallState {
 export interface Scrutiny {
   /** Files modified later are read for their checksums, and all of a run without fsync; default: none. */
   readonly checksSinceMs?: number | undefined;
+  /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
+  readonly trustsUnsynced?: boolean;
 }
 
 type Found = { readonly result?: StoredResult; readonly broken?: BrokenFile };
@@ -133,6 +135,16 @@ export class RunState {
     const { container, journal } = this.known.paths;
     const times = [container, journal].map(statNow);
     return Math.max(...times.map((found) => found?.mtimeMs ?? 0));
+  }
+
+  /** Returns the positions of the calls that have a file or a record in a pack, without opening any. */
+  positionsWithFiles(): number[] {
+    const listings = [this.payload, ...this.staging.map(([, listing]) => listing)];
+    return Array.from({ length: this.count }, (_, at) => at).filter((at) => {
+      const id = taskIdAt(this.known.calls, at);
+      if (this.#isPacked) return this.packs.recordsOf(id).length > 0;
+      return listings.some((listing) => listing.fileOf(id) !== undefined);
+    });
   }
 
   /** The calls at some positions of the inputs. */
@@ -211,7 +223,7 @@ export class RunState {
       : await this.#inPayload(call, scrutiny);
     const inPlace = inFile.result ?? (await this.#inContainer(call));
     // A staged result of the same revision is a second attempt's, and the first one counts.
-    const result = (await this.#staged(call, inPlace?.revision ?? -1)) ?? inPlace;
+    const result = (await this.#staged(call, inPlace?.revision ?? -1, scrutiny)) ?? inPlace;
     return { ...inFile, ...(result && { result }) };
   }
 
@@ -228,7 +240,7 @@ export class RunState {
       if (sum === told.crc32) return { result: this.#resultOf(told, "payload", folder) };
       return { broken: { path, problem: "checksum", bytes: told.bytes } };
     }
-    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call));
+    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call), scrutiny);
     if (result !== undefined) return { result };
     return { broken: { path, problem: told ? "size" : "structure", bytes: told?.bytes } };
   }
@@ -288,7 +300,11 @@ export class RunState {
     return isPending && (await this.held())?.shows(at) ? this.#accepted.revision : 0;
   }
 
-  async #staged({ id, done }: Call, newerThan: number): Promise<StoredResult | undefined> {
+  async #staged(
+    { id, done }: Call,
+    newerThan: number,
+    scrutiny: Scrutiny,
+  ): Promise<StoredResult | undefined> {
     for (const [revision, listing] of this.staging) {
       const file = revision > newerThan ? listing.fileOf(id) : undefined;
       if (file === undefined) continue;
@@ -296,7 +312,7 @@ export class RunState {
       const told = done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
       const isTold = told && (await checksumOrNone(join(listing.folder, file))) === told.crc32;
       if (told && isTold) return this.#resultOf(told, "staging", listing.folder);
-      const result = await this.#unknown(listing.folder, file, revision);
+      const result = await this.#unknown(listing.folder, file, revision, scrutiny);
       if (result !== undefined) return { ...result, place: "staging" };
     }
     return undefined;
@@ -307,9 +323,10 @@ export class RunState {
     folder: string,
     file: string,
     revision: number,
+    { trustsUnsynced }: Scrutiny,
   ): Promise<StoredResult | undefined> {
     // Without flushing, headers may be there without elements, and only a checksum in the journal tells.
-    if (!this.known.run.fsync) return undefined;
+    if (!this.known.run.fsync && !trustsUnsynced) return undefined;
     const found = await describeResult(folder, file, this.known.run.runId).catch(unlessGone);
     const stats = statNow(join(folder, file));
     // The names of its further files come from the file itself, and are moved and deleted.

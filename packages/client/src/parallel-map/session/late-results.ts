@@ -3,16 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { callLimits } from "@acme/calls";
-import {
-  describeResult,
-  forEachFile,
-  type KnownRun,
-  ResultListing,
-  RunState,
-  taskIdAt,
-  type WrittenResult,
-} from "@acme/runs";
-import { storageLimits } from "@acme/runs/limits";
+import { type KnownRun, RunState, type WrittenResult } from "@acme/runs";
 
 type Done = ReadonlyMap<number, unknown>;
 type OnResult = (index: number, result: WrittenResult) => void;
@@ -27,32 +18,14 @@ export async function collectLateResults(
   done: Done,
   onResult: OnResult,
 ): Promise<void> {
-  const collect = known.rules.kind === "packed" ? collectFromPacks : collectFromFiles;
-  for (let before = -1; before !== done.size; ) {
+  let before: number;
+  do {
     await sleep(callLimits.cancelledMs);
     before = done.size;
-    await collect(known, done, onResult);
-  }
-}
-
-async function collectFromPacks(known: KnownRun, done: Done, onResult: OnResult): Promise<void> {
-  const state = await RunState.load(known);
-  const open = Array.from({ length: state.count }, (_, at) => at).filter((at) => !done.has(at));
-  for (const { at, result } of await state.callsAt(open)) {
-    if (result !== undefined) onResult(at as number, result.written);
-  }
-}
-
-async function collectFromFiles({ run, paths, calls }: KnownRun, done: Done, onResult: OnResult) {
-  const numbers = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
-  const listing = await ResultListing.read(paths.written, paths.name, numbers);
-  const late: [number, string][] = [];
-  for (let at = 0; at < (run.count ?? listing.end); at++) {
-    const file = done.has(at) ? undefined : listing.fileOf(taskIdAt(calls, at));
-    if (file !== undefined) late.push([at, file]);
-  }
-  await forEachFile(late, async ([at, file]) => {
-    const result = await describeResult(paths.written, file, run.runId);
-    if (result !== undefined) onResult(at, result);
-  });
+    const state = await RunState.load(known);
+    const late = state.positionsWithFiles().filter((at) => !done.has(at));
+    for (const { at, result } of await state.callsAt(late, { trustsUnsynced: true })) {
+      if (result && result.place !== "container") onResult(at as number, result.written);
+    }
+  } while (done.size > before);
 }
