@@ -49,7 +49,12 @@ export { callLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export type { WatchRules } from "./map/call-watch.js";
-export { type CallsReport, type Measured, reportIn, type Whereabouts } from "./map/calls-report.js";
+export {
+  type CallLocation,
+  type CallsReport,
+  type Measured,
+  reportIn,
+} from "./map/calls-report.js";
 export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export { hashFile } from "./map/hash-file.js";

@@ -40,7 +40,7 @@ export {
 } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
 export { firstOf, planText, reasonTexts, updateText } from "./core/plan-text.js";
-export type { Plan, PlanMap, ResultFacts } from "./core/plan-types.js";
+export type { DesiredState, Plan, ResultFacts } from "./core/plan-types.js";
 export {
   NoResultError,
   NoRunError,
@@ -139,7 +139,7 @@ export {
   warningsOf,
   writeRunFile,
 } from "./records/run-description.js";
-export type { CodeVersion, KnownRun, RunFile, RunWarning } from "./records/run-file.js";
+export type { CodeVersion, RunFile, RunWarning, StoredRun } from "./records/run-file.js";
 export {
   FolderWatch,
   isOwned,

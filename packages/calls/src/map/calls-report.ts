@@ -5,7 +5,7 @@ import { decodeError } from "@acme/serialize";
 
 /** How the calls of one task ended, in their order; of those that it hands back it says nothing. */
 export interface CallsReport {
-  readonly where: Whereabouts;
+  readonly where: CallLocation;
   /** Without what it takes to make results safe, which several have in common. */
   readonly durationsMs: readonly number[];
   /** Null: not measured. `found`: another attempt had stored the result. Older workers send none. */
@@ -33,7 +33,7 @@ export interface CallFailure {
 }
 
 /** Where a call ran. */
-export interface Whereabouts {
+export interface CallLocation {
   /** Address of the worker. */
   readonly worker: string;
   readonly host: string;

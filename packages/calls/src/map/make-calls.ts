@@ -26,10 +26,10 @@ import { type Callable, callOnce } from "./call-once.js";
 import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
 import { TaskWatch, type WatchRules } from "./call-watch.js";
 import {
+  type CallLocation,
   type CallsReport,
   type Measured,
   reportOrThrow,
-  type Whereabouts,
 } from "./calls-report.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
@@ -155,7 +155,7 @@ class TaskCalls {
         new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays }),
       remaining: () => this.#remaining(),
     });
-    const where = whereabouts();
+    const where = callLocation();
     this.report = {
       where,
       durationsMs: [],
@@ -390,7 +390,7 @@ function isPlain(value: unknown): boolean {
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
 }
 
-function whereabouts(): Whereabouts {
+function callLocation(): CallLocation {
   const { SLURM_JOB_ID, PBS_JOBID, JOB_ID } = process.env;
   return {
     worker: runningTask()?.workerAddress ?? "",

@@ -33,7 +33,7 @@ import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
 import { adviseReader } from "./report/advice.js";
 import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
-import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
+import { type RestoredMap, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
 import {
   askToGoOn,
@@ -53,7 +53,7 @@ export interface ResumeRunOptions<E extends OnError = OnError>
     WhichMap {}
 
 /** The run that a map was opened from. */
-type EarlierRun = Pick<RestoredRun, "options" | "cwd">;
+type EarlierRun = Pick<RestoredMap, "options" | "cwd">;
 
 /** Stands for the arguments where something else than the constructor makes calls of them. */
 class MadeInputs {
@@ -260,10 +260,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   async compute(given: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {}): Promise<unknown> {
     const { debug = false, dryRun: triesOne = false, ...options } = optionsOf(given);
     // Before anything else: the program may change its values as soon as it goes on.
-    const plan = { ...this.#plan(options), isHere: debug };
-    const run = new MapRun<unknown, Output>(plan);
+    const definition = { ...this.#plan(options), isHere: debug };
+    const run = new MapRun<unknown, Output>(definition);
     if (triesOne && !options.resume?.plan) {
-      standardError.write(`acme: ${dryRunText(await dryRun(plan))}\n`);
+      standardError.write(`acme: ${dryRunText(await dryRun(definition))}\n`);
       await askToGoOn(options.interactive ?? true);
     }
     const results: unknown[] = [];
@@ -341,11 +341,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
           "map runs in an allocation, start it in an sbatch script",
       );
     }
-    const plan = this.#plan(options, { inAllocation: false });
+    const definition = this.#plan(options, { inAllocation: false });
     // Making one checks the options and the calls of a program.
-    new MapRun(plan);
+    new MapRun(definition);
     const run = await detachRun(
-      plan,
+      definition,
       { thenCommand, coordinator, coordinatorOptions },
       this.#earlier !== undefined,
     );

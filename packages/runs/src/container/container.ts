@@ -28,7 +28,7 @@ import type { CallInputs } from "../inputs/call-layout.js";
 import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
-import type { KnownRun, RunFile } from "../records/run-file.js";
+import type { RunFile, StoredRun } from "../records/run-file.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
@@ -385,7 +385,7 @@ export const wholeAttribute = "holds_all";
  * @returns how many were deleted
  */
 export async function removeCopied(
-  { paths: { payload, name: title }, calls }: KnownRun,
+  { paths: { payload, name: title }, calls }: StoredRun,
   { withRemoved }: { readonly withRemoved: boolean },
 ): Promise<number> {
   const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));

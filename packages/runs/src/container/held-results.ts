@@ -11,7 +11,7 @@ import {
   readDataset,
 } from "@acme/hdf5";
 import { statNow } from "@acme/runtime/files";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { wholeAttribute } from "./container.js";
 import { StackedReader } from "./stacked-reader.js";
 
@@ -30,7 +30,7 @@ export class HeldResults {
   readonly isWhole: boolean;
   /** Of calls that it has a place for. */
   readonly count: number;
-  readonly #known: KnownRun;
+  readonly #storedRun: StoredRun;
   /** Undefined if it is whole. */
   readonly #completed: NDArray["data"] | undefined;
   readonly #holdsArrays: boolean;
@@ -38,20 +38,20 @@ export class HeldResults {
   readonly #stamp: string;
   #readers: Promise<Readers> | undefined;
 
-  private constructor(known: KnownRun, summary: FileSummary, completed: NDArray | undefined) {
+  private constructor(storedRun: StoredRun, summary: FileSummary, completed: NDArray | undefined) {
     const { attributes } = summary;
     this.isWhole = attributes.get(wholeAttribute) === 1n;
     this.count = Number(attributes.get("n_inputs") ?? 0);
-    this.#known = known;
+    this.#storedRun = storedRun;
     this.#completed = completed?.data;
     this.#holdsArrays =
       this.isWhole || (!attributes.has("results_are_in") && !refersToFiles(summary));
-    this.#stamp = stampOf(known.paths.container);
+    this.#stamp = stampOf(storedRun.paths.container);
   }
 
   /** Undefined unless there is a container of this run and revision, whose positions are its calls'. */
-  static async open(known: KnownRun): Promise<HeldResults | undefined> {
-    const { run, paths } = known;
+  static async open(storedRun: StoredRun): Promise<HeldResults | undefined> {
+    const { run, paths } = storedRun;
     const summary = await inspectFile(paths.container, ["result_0", "completed"]);
     if (summary?.attributes.get("run_id") !== run.runId) return undefined;
     const revision = summary.attributes.get("inputs_revision") ?? 0n;
@@ -59,7 +59,7 @@ export class HeldResults {
     const mask = summary.datasets.find(({ name }) => name === "completed");
     const isWhole = summary.attributes.get(wholeAttribute) === 1n;
     const completed = mask && !isWhole ? await readDataset(paths.container, mask) : undefined;
-    return new HeldResults(known, summary, completed);
+    return new HeldResults(storedRun, summary, completed);
   }
 
   /** Whether it shows a call as done: by its arrays, by its fields, or by a link. */
@@ -74,8 +74,8 @@ export class HeldResults {
 
   readers(): Promise<Readers> {
     this.#readers ??= (async () => ({
-      groups: await indexGroups(this.#known.paths.container),
-      stacked: await StackedReader.open(this.#known),
+      groups: await indexGroups(this.#storedRun.paths.container),
+      stacked: await StackedReader.open(this.#storedRun),
     }))();
     return this.#readers;
   }
@@ -94,7 +94,7 @@ export class HeldResults {
 
   /** Some arrays of a call. @throws Error if the container has been replaced */
   async arraysAt(at: number, names: readonly string[]): Promise<Map<string, NDArray>> {
-    const { container } = this.#known.paths;
+    const { container } = this.#storedRun.paths;
     const { stacked } = await this.readers();
     const arrays = new Map<string, NDArray>();
     const first = names.includes("result_0") && stacked?.read([at]);

@@ -13,7 +13,7 @@ import {
 import { sizeOf } from "@acme/runtime/values";
 import type { ResultLayout } from "../files/result-values.js";
 import { storageLimits } from "../limits.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 
 interface StoredStack {
   readonly path: string;
@@ -34,7 +34,7 @@ export class StackedReader {
   readonly #growsAt: number;
 
   /** @returns undefined unless the container has such an array */
-  static async open({ rules: { layout }, paths }: KnownRun): Promise<StackedReader | undefined> {
+  static async open({ rules: { layout }, paths }: StoredRun): Promise<StackedReader | undefined> {
     const path = paths.container;
     const found = layout && (await inspectFile(path, ["result_0", "result_0_lengths"]));
     const [whole, ragged] = found?.datasets ?? [];

@@ -13,7 +13,7 @@ export interface ResultFacts {
 }
 
 /** What a run folder holds. */
-export interface PlanState {
+export interface CurrentState {
   /** Of the last accepted plan. */
   readonly revision: number;
   readonly accepted: Pick<CallList, "pending" | "forced">;
@@ -25,7 +25,7 @@ export interface PlanState {
 }
 
 /** What a map asks for. */
-export interface PlanMap {
+export interface DesiredState {
   /** Of the calls that are known in advance. */
   readonly count: number;
   readonly calls: MatchedCalls;

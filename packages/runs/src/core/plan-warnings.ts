@@ -3,7 +3,7 @@
 import { getOrInsert } from "@acme/runtime/values";
 import type { PythonEnvironment } from "./observed-lines.js";
 import { firstOf, reasonTexts } from "./plan-text.js";
-import type { CallsByReason, PlanMap } from "./plan-types.js";
+import type { CallsByReason, DesiredState } from "./plan-types.js";
 
 interface Doubts {
   /** Results that are kept although something has changed. */
@@ -16,7 +16,7 @@ interface Doubts {
 }
 
 export function planWarnings(
-  { shown, spell }: Pick<PlanMap, "shown" | "spell">,
+  { shown, spell }: Pick<DesiredState, "shown" | "spell">,
   { doubtful, vanished, guessedOutputs, environments }: Doubts,
 ): string[] {
   const warnings: string[] = [];

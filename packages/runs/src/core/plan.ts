@@ -7,7 +7,7 @@ import type { FileGroup, Fingerprint } from "./file-facts.js";
 import { hasSameContent } from "./file-versions.js";
 import { type FileChange, Fingerprints } from "./fingerprints.js";
 import { taskIdAt } from "./match-calls.js";
-import type { CallsByReason, Plan, PlanMap, PlanState, ResultFacts } from "./plan-types.js";
+import type { CallsByReason, CurrentState, DesiredState, Plan, ResultFacts } from "./plan-types.js";
 import { planWarnings } from "./plan-warnings.js";
 
 /** Whether a result counts under the plan that was accepted with this revision and these pending calls. */
@@ -17,8 +17,8 @@ export const countsUnder = (
   revision: number,
 ): boolean => revision >= accepted.revision || !accepted.pending.has(id);
 
-export function plan(state: PlanState, map: PlanMap): Plan {
-  return new Planner(state, map).plan();
+export function plan(current: CurrentState, desired: DesiredState): Plan {
+  return new Planner(current, desired).plan();
 }
 
 /** Why a result is not what the map would compute now. */
@@ -31,8 +31,8 @@ interface Staleness {
 }
 
 class Planner {
-  readonly #state: PlanState;
-  readonly #map: PlanMap;
+  readonly #current: CurrentState;
+  readonly #desired: DesiredState;
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   readonly #forced: Map<number, number>;
   /** By position; undefined for a call without a result. */
@@ -50,30 +50,30 @@ class Planner {
   /** Some result is to count that does not now, or the other way round. */
   #changesResults = false;
 
-  constructor(state: PlanState, map: PlanMap) {
-    this.#state = state;
-    this.#map = map;
-    this.#accepted = { revision: state.revision, pending: new Set(state.accepted.pending) };
-    this.#forced = new Map(state.accepted.forced);
-    for (let at = 0; at < map.count; at++) {
-      const id = taskIdAt(map.calls, at);
-      const result = state.results.get(id);
+  constructor(current: CurrentState, desired: DesiredState) {
+    this.#current = current;
+    this.#desired = desired;
+    this.#accepted = { revision: current.revision, pending: new Set(current.accepted.pending) };
+    this.#forced = new Map(current.accepted.forced);
+    for (let at = 0; at < desired.count; at++) {
+      const id = taskIdAt(desired.calls, at);
+      const result = current.results.get(id);
       // An earlier version knew of a removed call only the last revision that had it.
-      const revision = Math.min(result?.revision ?? 0, map.calls.returned.get(id) ?? Infinity);
+      const revision = Math.min(result?.revision ?? 0, desired.calls.returned.get(id) ?? Infinity);
       this.#prints.push(
-        result && { id, revision, endedMs: result.endedMs, groups: map.groupsAt(at) },
+        result && { id, revision, endedMs: result.endedMs, groups: desired.groupsAt(at) },
       );
     }
     const prints = this.#prints.filter((print) => print !== undefined);
-    this.#files = new Fingerprints(state.files, prints);
+    this.#files = new Fingerprints(current.files, prints);
   }
 
   plan(): Plan {
-    const { calls, count, code } = this.#map;
+    const { calls, count, code } = this.#desired;
     for (let at = 0; at < count; at++) {
       const isKept = this.#judge(at);
       if (!isKept) this.#pending.push(taskIdAt(calls, at));
-      for (const group of this.#prints[at]?.groups ?? this.#map.groupsAt(at)) {
+      for (const group of this.#prints[at]?.groups ?? this.#desired.groupsAt(at)) {
         this.#groups.set(group, !isKept || this.#groups.get(group) === true);
       }
     }
@@ -82,8 +82,8 @@ class Planner {
     const hasCalls = this.#pending.length > 0 || count === 0;
     // Under the same revision, new results would count as made by both texts of an edited module.
     const hasOtherCode =
-      hasCalls && (code.change ?? this.#files.changedModule(this.#state.revision)) !== undefined;
-    const { results } = this.#state;
+      hasCalls && (code.change ?? this.#files.changedModule(this.#current.revision)) !== undefined;
+    const { results } = this.#current;
     return {
       kept: count - this.#pending.length,
       added: calls.added.size,
@@ -93,12 +93,12 @@ class Planner {
       blocking: this.#blocking,
       blockingCode: [...this.#blockingCode],
       keptRevisions: this.#keptRevisions,
-      warnings: planWarnings(this.#map, {
+      warnings: planWarnings(this.#desired, {
         doubtful: this.#doubtful,
         vanished: this.#files.vanished,
         guessedOutputs: this.#guessedOutputs(),
         environments: [...this.#keptRevisions].flatMap(
-          (revision) => this.#state.files.observations.environments.get(revision) ?? [],
+          (revision) => this.#current.files.observations.environments.get(revision) ?? [],
         ),
       }),
       pending: this.#pending,
@@ -110,12 +110,12 @@ class Planner {
 
   /** @returns whether the call at this position keeps its result */
   #judge(at: number): boolean {
-    const { calls, redo } = this.#map;
+    const { calls, redo } = this.#desired;
     const id = taskIdAt(calls, at);
     const print = this.#prints[at];
-    const result = this.#state.results.get(id);
+    const result = this.#current.results.get(id);
     const hasCounted = result !== undefined && countsUnder(this.#accepted, id, result.revision);
-    if (!print || !result || this.#state.files.observations.hasRestarted(id, result.revision)) {
+    if (!print || !result || this.#current.files.observations.hasRestarted(id, result.revision)) {
       if (!calls.added.has(id)) this.#unfinished += 1;
       // A worker that was given up may still deliver a result, which is not the one asked for.
       if (redo.has(id)) this.#force(id);
@@ -139,25 +139,25 @@ class Planner {
   }
 
   #force(id: number): void {
-    this.#forced.set(id, this.#state.revision + 1);
+    this.#forced.set(id, this.#current.revision + 1);
     this.#changesResults = true;
   }
 
   #actsOn({ of }: Staleness): boolean {
-    const { update, acceptsNewCode } = this.#map;
+    const { update, acceptsNewCode } = this.#desired;
     return of === "forced" || (update && !(of === "code" && acceptsNewCode));
   }
 
   #noteKept(id: number, { of, unheeded, reason }: Staleness): void {
-    if (unheeded === "silent" || (of === "code" && this.#map.acceptsNewCode)) return;
-    if (unheeded === "warns" || this.#map.isReview) addTo(this.#doubtful, reason, id);
+    if (unheeded === "silent" || (of === "code" && this.#desired.acceptsNewCode)) return;
+    if (unheeded === "warns" || this.#desired.isReview) addTo(this.#doubtful, reason, id);
     else if (of === "code") this.#blockingCode.add(reason);
     else addTo(this.#blocking, reason, id);
   }
 
   /** The first that a plan acts on is the reason that it gives. */
   #causes(at: number, print: Fingerprint, result: ResultFacts): Staleness[] {
-    const { redo, missingProducts, calls, shown } = this.#map;
+    const { redo, missingProducts, calls, shown } = this.#desired;
     const { id, revision } = print;
     const causes: Staleness[] = [];
     const force = (reason: string) => causes.push({ of: "forced", unheeded: "warns", reason });
@@ -175,7 +175,7 @@ class Planner {
   }
 
   #codeCauses(print: Fingerprint, { codeHash }: ResultFacts): Staleness[] {
-    const { version, change, doubt } = this.#map.code;
+    const { version, change, doubt } = this.#desired.code;
     const file = this.#files.codeChange(print);
     const ofFile = file === undefined ? [] : [this.#changeOf("code", file)];
     if (codeHash !== version) {
@@ -192,23 +192,23 @@ class Planner {
   #changeOf(of: Staleness["of"], { path, isStrict }: FileChange): Staleness {
     return {
       of,
-      unheeded: isStrict || this.#map.isStrict ? "blocks" : "warns",
-      reason: `${this.#map.shown(path)} changed`,
+      unheeded: isStrict || this.#desired.isStrict ? "blocks" : "warns",
+      reason: `${this.#desired.shown(path)} changed`,
     };
   }
 
   /** While a call was not among the inputs, one with other arguments may have written its files. */
   #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultFacts) {
-    const { observations, present } = this.#state.files;
+    const { observations, present } = this.#current.files;
     const outputs = observations.of(id, revision)?.outputs ?? [];
     const written = outputs.filter((path) => !observations.commonOutputs.has(path));
-    return [...(this.#map.products.get(at) ?? []), ...written].find(
+    return [...(this.#desired.products.get(at) ?? []), ...written].find(
       (path) => Math.floor(present.get(path)?.mtimeMs ?? 0) > endedMs,
     );
   }
 
   #newVersions(): { newVersions: string[]; hasOtherFiles: boolean } {
-    const { files, hasNoFileTable } = this.#state;
+    const { files, hasNoFileTable } = this.#current;
     const newVersions = new Set<string>();
     let hasOtherFiles = false;
     for (const [group, isPending] of this.#groups) {
@@ -233,7 +233,7 @@ class Planner {
 
   /** Declaring such a file settles what it is. */
   #guessedOutputs(): string[] {
-    const { observations, isIgnored } = this.#state.files;
+    const { observations, isIgnored } = this.#current.files;
     if (observations.changed.size === 0) return [];
     const filesOf = (isNeeded: boolean) =>
       [...this.#groups.keys()].flatMap(({ kind, files }) =>

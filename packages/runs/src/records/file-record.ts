@@ -13,7 +13,7 @@ import { NoRunError } from "../errors.js";
 import { isFileName } from "../files/result-files.js";
 import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
-import type { KnownRun } from "./run-file.js";
+import type { StoredRun } from "./run-file.js";
 
 /** What workers need to know of files, also those that a later coordinator starts. */
 export interface WatchedFiles {
@@ -72,7 +72,7 @@ export class FileRecord {
   }
 
   /** @throws NoRunError if it is damaged */
-  static async read({ run, paths }: KnownRun, cwd: string): Promise<FileRecord> {
+  static async read({ run, paths }: StoredRun, cwd: string): Promise<FileRecord> {
     const text = readTextNow(paths.files);
     try {
       const stored = text === undefined ? undefined : (JSON.parse(text) as StoredRecord);

@@ -9,7 +9,7 @@ import type { Reader } from "@acme/runtime/text";
 import { NoRunError } from "../errors.js";
 import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
-import type { KnownRun } from "./run-file.js";
+import type { StoredRun } from "./run-file.js";
 import { givenFolder, guestIn, mainRecords, runPaths } from "./run-paths.js";
 
 /** A run, given as its folder or as the map that computed it. */
@@ -36,16 +36,16 @@ export interface WhichRun {
 }
 
 /** @throws NoRunError if there is none, or several and no name */
-export async function findRun(dir: string, { name }: WhichRun = {}): Promise<KnownRun> {
+export async function findRun(dir: string, { name }: WhichRun = {}): Promise<StoredRun> {
   const folder = givenFolder(dir);
-  const runs: KnownRun[] = [];
+  const runs: StoredRun[] = [];
   for (const guest of guestsOf(folder)) {
     const place = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
     const run = await readRunFile(runPaths(folder, place).run);
     if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
   }
   const names = runs.map(({ run }) => run.name).join(", ");
-  const isWanted = ({ run }: KnownRun) => run.name === name || run.function === name;
+  const isWanted = ({ run }: StoredRun) => run.name === name || run.function === name;
   const wanted = name === undefined ? runs : runs.filter(isWanted);
   const [found] = wanted;
   if (found === undefined) {
@@ -91,7 +91,7 @@ export function nameText(name: string, reader?: Reader): string {
 }
 
 /** The same run as its records are now, for whoever has just become its owner. @throws NoRunError */
-export async function reopenRun({ paths }: KnownRun): Promise<KnownRun> {
+export async function reopenRun({ paths }: StoredRun): Promise<StoredRun> {
   const run = await readRunFile(paths.run);
   if (run === undefined) throw new NoRunError(paths.folder, "no longer holds a run");
   return knownRun(run, paths.folder, paths.records !== mainRecords(paths.folder));

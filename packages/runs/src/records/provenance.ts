@@ -9,7 +9,7 @@ import { readTextNow } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
-import type { KnownRun, RunFile } from "./run-file.js";
+import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
 const require = createRequire(import.meta.url);
@@ -108,7 +108,7 @@ interface SessionRecord {
  * @param after - the file is replaced only once this has succeeded
  */
 export async function writeProvenance(
-  { run, paths }: Pick<KnownRun, "run" | "paths">,
+  { run, paths }: Pick<StoredRun, "run" | "paths">,
   { where, start, ...session }: SessionRecord,
   after?: Promise<unknown>,
 ): Promise<void> {

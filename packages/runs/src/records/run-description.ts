@@ -10,12 +10,12 @@ import { readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-files.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
 import { firstPlace, isReadableSchema } from "./migration.js";
-import type { KnownRun, RunFile } from "./run-file.js";
+import type { RunFile, StoredRun } from "./run-file.js";
 import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
 /** @param isGuest - another function was in the folder first @throws NoRunError */
-export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<KnownRun> {
+export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<StoredRun> {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
   const place = run.place ?? (await firstPlace(paths));
@@ -39,7 +39,7 @@ export function describedRun(
   folder: string,
   isGuest: boolean,
   calls: CallList,
-): KnownRun {
+): StoredRun {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
   return { run, rules: rulesOf(run), paths, calls };

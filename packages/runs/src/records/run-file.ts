@@ -73,7 +73,7 @@ export interface RunWarning {
 }
 
 /** A run as its folder tells it. */
-export interface KnownRun {
+export interface StoredRun {
   readonly run: RunFile;
   readonly rules: StorageRules;
   readonly paths: RunPaths;

@@ -22,7 +22,7 @@ import {
 } from "../inputs/given-arguments.js";
 import { recordLimits, storageLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
-import type { KnownRun, RunFile } from "./run-file.js";
+import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
 /** Inputs as one value. */
@@ -75,7 +75,7 @@ export interface InputsReading {
 
 /** @throws NoRunError if they were too large to be kept, or are damaged */
 export async function readInputs(
-  { run, paths }: Pick<KnownRun, "run" | "paths">,
+  { run, paths }: Pick<StoredRun, "run" | "paths">,
   { skipsCode, reload, move, from = import.meta.url }: InputsReading = {},
 ): Promise<StoredInputs> {
   const why: Wording = (spell) =>
@@ -122,7 +122,7 @@ interface ColumnsRecord {
 
 /** Records what the container shows of large inputs, so that it is known without them. */
 export async function recordColumns(
-  { run, paths }: KnownRun,
+  { run, paths }: StoredRun,
   columns: readonly ArgumentColumn[],
 ): Promise<void> {
   if (!areLarge(run)) return;
@@ -136,15 +136,15 @@ export async function recordColumns(
  * @returns undefined if that was not kept
  */
 export async function givenArguments(
-  known: KnownRun,
+  storedRun: StoredRun,
   count: number,
 ): Promise<readonly ArgumentColumn[] | undefined> {
-  const { run } = known;
-  const taken = await readTaken(known.paths);
+  const { run } = storedRun;
+  const taken = await readTaken(storedRun.paths);
   if (taken !== undefined) return takenColumns(taken, count);
   try {
-    if (!areLarge(run)) return argumentColumns(await readInputs(known, { skipsCode: true }));
-    const record = await decodeValue(readFrames(known.paths.inputColumns), { onlyData: true });
+    if (!areLarge(run)) return argumentColumns(await readInputs(storedRun, { skipsCode: true }));
+    const record = await decodeValue(readFrames(storedRun.paths.inputColumns), { onlyData: true });
     const { sha256, columns } = record as ColumnsRecord;
     return sha256 === run.inputs.sha256 ? columns : undefined;
   } catch {

@@ -8,7 +8,7 @@ import { isFileName, type WrittenResult } from "../files/result-files.js";
 import type { PackRecord, ResultNotes } from "../packs/pack-format.js";
 import { notesOf, scanPack } from "../packs/pack-reader.js";
 import type { DoneEntry } from "../records/journal.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 
 export class PackListing {
   /** One more than the highest number that has a record. */
@@ -23,7 +23,7 @@ export class PackListing {
 
   /** @param numbers - calls have numbers below this */
   static async read(
-    { run, paths }: KnownRun,
+    { run, paths }: StoredRun,
     packs: readonly string[],
     numbers: number,
   ): Promise<PackListing> {

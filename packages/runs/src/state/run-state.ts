@@ -21,7 +21,7 @@ import type { PackRecord } from "../packs/pack-format.js";
 import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry, FailedEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migration.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";
 import { PackListing } from "./pack-listing.js";
@@ -64,7 +64,7 @@ export interface CallState {
 }
 
 /** How closely files are looked at. Each must have the size that the journal says. */
-export interface Scrutiny {
+export interface FileChecks {
   /** Files modified later are read for their checksums, and all of a run without fsync; default: none. */
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
@@ -74,7 +74,7 @@ export interface Scrutiny {
 type Found = { readonly result?: StoredResult; readonly broken?: BrokenFile };
 
 export class RunState {
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   readonly journal: JournalIndex;
   readonly payload: ResultListing;
   /** Empty unless the run is packed. */
@@ -87,18 +87,21 @@ export class RunState {
   #held: Promise<HeldResults | undefined> | undefined;
 
   private constructor(
-    known: KnownRun,
+    storedRun: StoredRun,
     parts: Pick<RunState, "journal" | "payload" | "packs" | "staging">,
   ) {
     const { journal, payload, packs, staging } = parts;
-    this.known = known;
+    this.storedRun = storedRun;
     this.journal = journal;
     this.payload = payload;
     this.packs = packs;
     this.staging = staging;
     const ends = [journal.end, payload.end, packs.end, ...staging.map(([, { end }]) => end)];
-    this.count = known.run.count ?? Math.max(...ends);
-    this.#accepted = { revision: known.run.revision ?? 0, pending: new Set(known.calls.pending) };
+    this.count = storedRun.run.count ?? Math.max(...ends);
+    this.#accepted = {
+      revision: storedRun.run.revision ?? 0,
+      pending: new Set(storedRun.calls.pending),
+    };
   }
 
   /**
@@ -107,10 +110,10 @@ export class RunState {
    * @param options - `streams`: calls are asked for a few at a time, and little is kept of each
    */
   static async load(
-    known: KnownRun,
+    storedRun: StoredRun,
     { streams = false }: { readonly streams?: boolean } = {},
   ): Promise<RunState> {
-    const { run, paths, calls } = known;
+    const { run, paths, calls } = storedRun;
     const numbers = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
     const payload = await ResultListing.read(paths.payload, paths.name, numbers);
     const staging: [number, ResultListing][] = [];
@@ -120,19 +123,19 @@ export class RunState {
       staging.push([revision, await ResultListing.read(folder, paths.name, numbers)]);
     }
     const journal = await JournalIndex.read(paths.journal, numbers, !streams);
-    const packs = await PackListing.read(known, payload.packs, numbers);
-    return new RunState(known, { journal, payload, packs, staging });
+    const packs = await PackListing.read(storedRun, payload.packs, numbers);
+    return new RunState(storedRun, { journal, payload, packs, staging });
   }
 
   /** What the container has, which is looked into only when that matters. */
   held(): Promise<HeldResults | undefined> {
-    this.#held ??= HeldResults.open(this.known);
+    this.#held ??= HeldResults.open(this.storedRun);
     return this.#held;
   }
 
   /** A file that was modified later than this has been changed by somebody else. */
   get lastWriteMs(): number {
-    const { container, journal } = this.known.paths;
+    const { container, journal } = this.storedRun.paths;
     const times = [container, journal].map(statNow);
     return Math.max(...times.map((found) => found?.mtimeMs ?? 0));
   }
@@ -141,25 +144,25 @@ export class RunState {
   positionsWithFiles(): number[] {
     const listings = [this.payload, ...this.staging.map(([, listing]) => listing)];
     return Array.from({ length: this.count }, (_, at) => at).filter((at) => {
-      const id = taskIdAt(this.known.calls, at);
+      const id = taskIdAt(this.storedRun.calls, at);
       if (this.#isPacked) return this.packs.recordsOf(id).length > 0;
       return listings.some((listing) => listing.fileOf(id) !== undefined);
     });
   }
 
   /** The calls at some positions of the inputs. */
-  callsAt(positions: readonly number[], scrutiny: Scrutiny = {}): Promise<CallState[]> {
-    const ids = positions.map((at) => taskIdAt(this.known.calls, at));
-    return this.#callsOf(ids, positions, scrutiny);
+  callsAt(positions: readonly number[], checks: FileChecks = {}): Promise<CallState[]> {
+    const ids = positions.map((at) => taskIdAt(this.storedRun.calls, at));
+    return this.#callsOf(ids, positions, checks);
   }
 
   /** All calls, by their positions. */
-  async calls(scrutiny: Scrutiny = {}): Promise<CallState[]> {
+  async calls(checks: FileChecks = {}): Promise<CallState[]> {
     const all: CallState[] = [];
     for (let from = 0; from < this.count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, this.count - from);
       const positions = Array.from({ length }, (_, k) => from + k);
-      all.push(...(await this.callsAt(positions, scrutiny)));
+      all.push(...(await this.callsAt(positions, checks)));
       // Files are looked at in this thread, which has heartbeats to send.
       await nextTurn();
     }
@@ -167,18 +170,18 @@ export class RunState {
   }
 
   /** The calls that are no longer among the inputs. */
-  removedCalls(scrutiny: Scrutiny = {}): Promise<CallState[]> {
-    const ids = this.known.calls.removed.map(({ id }) => id);
-    return this.#callsOf(ids, [], scrutiny);
+  removedCalls(checks: FileChecks = {}): Promise<CallState[]> {
+    const ids = this.storedRun.calls.removed.map(({ id }) => id);
+    return this.#callsOf(ids, [], checks);
   }
 
-  async #callsOf(ids: readonly number[], positions: readonly number[], scrutiny: Scrutiny) {
+  async #callsOf(ids: readonly number[], positions: readonly number[], checks: FileChecks) {
     const entries = this.journal.entriesOf(ids);
-    const found = ids.map((id, k) => this.#usualResult(id, entries[k] as CallEntries, scrutiny));
+    const found = ids.map((id, k) => this.#usualResult(id, entries[k] as CallEntries, checks));
     const others = [...found.keys()].filter((k) => found[k] === undefined);
     await forEachFile(others, async (k) => {
       const call = { id: ids[k] as number, at: positions[k], ...(entries[k] as CallEntries) };
-      found[k] = await this.#find(call, scrutiny);
+      found[k] = await this.#find(call, checks);
     });
     return ids.map((id, k): CallState => {
       const { result: newest, broken } = found[k] as Found;
@@ -190,44 +193,43 @@ export class RunState {
   }
 
   /** Nearly every result is in its file, as the journal says; that takes no promise. */
-  #usualResult(id: number, { done }: CallEntries, scrutiny: Scrutiny): Found | undefined {
-    if (this.#isPacked) return done && this.#usualRecord(done, scrutiny);
+  #usualResult(id: number, { done }: CallEntries, checks: FileChecks): Found | undefined {
+    if (this.#isPacked) return done && this.#usualRecord(done, checks);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
     // If the cached size is out of date, the file gets the closer look of `#find`.
     const stats = statCached(join(this.payload.folder, done.file));
-    if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, scrutiny))
-      return undefined;
+    if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, checks)) return undefined;
     return { result: this.#resultOf(done, "payload", this.payload.folder) };
   }
 
   get #isPacked(): boolean {
-    return this.known.run.output === "packed";
+    return this.storedRun.run.output === "packed";
   }
 
-  #usualRecord(done: DoneEntry, scrutiny: Scrutiny): Found | undefined {
+  #usualRecord(done: DoneEntry, checks: FileChecks): Found | undefined {
     const [record] = this.packs.recordsOf(done.i);
     if (record === undefined || done.apart !== undefined) return undefined;
-    if (this.#needsChecksum(this.packs.modifiedMs(record), scrutiny)) return undefined;
+    if (this.#needsChecksum(this.packs.modifiedMs(record), checks)) return undefined;
     const result = this.#toldIn(record, done);
     return result && { result };
   }
 
-  #needsChecksum(mtimeMs: number, { checksSinceMs }: Scrutiny): boolean {
-    return checksSinceMs !== undefined && (!this.known.run.fsync || mtimeMs > checksSinceMs);
+  #needsChecksum(mtimeMs: number, { checksSinceMs }: FileChecks): boolean {
+    return checksSinceMs !== undefined && (!this.storedRun.run.fsync || mtimeMs > checksSinceMs);
   }
 
-  async #find(call: Call, scrutiny: Scrutiny): Promise<Found> {
+  async #find(call: Call, checks: FileChecks): Promise<Found> {
     const inFile = this.#isPacked
-      ? ((await this.#inPacks(call, scrutiny).catch(unlessGone)) ?? {})
-      : await this.#inPayload(call, scrutiny);
+      ? ((await this.#inPacks(call, checks).catch(unlessGone)) ?? {})
+      : await this.#inPayload(call, checks);
     const inPlace = inFile.result ?? (await this.#inContainer(call));
     // A staged result of the same revision is a second attempt's, and the first one counts.
-    const result = (await this.#staged(call, inPlace?.revision ?? -1, scrutiny)) ?? inPlace;
+    const result = (await this.#staged(call, inPlace?.revision ?? -1, checks)) ?? inPlace;
     return { ...inFile, ...(result && { result }) };
   }
 
-  async #inPayload(call: Call, scrutiny: Scrutiny): Promise<Found> {
+  async #inPayload(call: Call, checks: FileChecks): Promise<Found> {
     const { id, done, isVoid } = call;
     const { folder } = this.payload;
     const file = isVoid ? undefined : this.payload.fileOf(id, done?.file);
@@ -236,11 +238,11 @@ export class RunState {
     const path = join(folder, file);
     const told = done?.file === file ? done : undefined;
     if (told?.bytes === stats.size) {
-      const sum = this.#needsChecksum(stats.mtimeMs, scrutiny) ? await checksum(path) : told.crc32;
+      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await checksum(path) : told.crc32;
       if (sum === told.crc32) return { result: this.#resultOf(told, "payload", folder) };
       return { broken: { path, problem: "checksum", bytes: told.bytes } };
     }
-    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call), scrutiny);
+    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call), checks);
     if (result !== undefined) return { result };
     return { broken: { path, problem: told ? "size" : "structure", bytes: told?.bytes } };
   }
@@ -249,7 +251,7 @@ export class RunState {
    * Superseded records stay in their packs, so only the one that the journal describes counts, or one of a
    * later revision whose worker outlived the process that would have written its line.
    */
-  async #inPacks({ id, done }: Call, scrutiny: Scrutiny): Promise<Found> {
+  async #inPacks({ id, done }: Call, checks: FileChecks): Promise<Found> {
     const { folder } = this.payload;
     let broken: BrokenFile | undefined;
     for (const record of this.packs.recordsOf(id)) {
@@ -260,7 +262,7 @@ export class RunState {
       }
       const result = this.#toldIn(record, done);
       if (result === undefined) continue;
-      const isChecked = this.#needsChecksum(this.packs.modifiedMs(record), scrutiny);
+      const isChecked = this.#needsChecksum(this.packs.modifiedMs(record), checks);
       if (!isChecked || (await isIntact(folder, record))) return { result };
       const path = join(folder, record.pack);
       broken = { path, problem: "checksum", bytes: done.bytes, packed: done.file };
@@ -303,7 +305,7 @@ export class RunState {
   async #staged(
     { id, done }: Call,
     newerThan: number,
-    scrutiny: Scrutiny,
+    checks: FileChecks,
   ): Promise<StoredResult | undefined> {
     for (const [revision, listing] of this.staging) {
       const file = revision > newerThan ? listing.fileOf(id) : undefined;
@@ -312,7 +314,7 @@ export class RunState {
       const told = done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
       const isTold = told && (await checksumOrNone(join(listing.folder, file))) === told.crc32;
       if (told && isTold) return this.#resultOf(told, "staging", listing.folder);
-      const result = await this.#unknown(listing.folder, file, revision, scrutiny);
+      const result = await this.#unknown(listing.folder, file, revision, checks);
       if (result !== undefined) return { ...result, place: "staging" };
     }
     return undefined;
@@ -323,11 +325,11 @@ export class RunState {
     folder: string,
     file: string,
     revision: number,
-    { trustsUnsynced }: Scrutiny,
+    { trustsUnsynced }: FileChecks,
   ): Promise<StoredResult | undefined> {
     // Without flushing, headers may be there without elements, and only a checksum in the journal tells.
-    if (!this.known.run.fsync && !trustsUnsynced) return undefined;
-    const found = await describeResult(folder, file, this.known.run.runId).catch(unlessGone);
+    if (!this.storedRun.run.fsync && !trustsUnsynced) return undefined;
+    const found = await describeResult(folder, file, this.storedRun.run.runId).catch(unlessGone);
     const stats = statNow(join(folder, file));
     // The names of its further files come from the file itself, and are moved and deleted.
     if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
@@ -352,19 +354,19 @@ export class RunState {
     const revision = await this.#revisionOfUnknown(call);
     const apart = this.payload.partsOf(id);
     const codeHash = this.#codeOf(revision);
-    const file = payloadFile(this.known.paths.name, id);
+    const file = payloadFile(this.storedRun.paths.name, id);
     const written = { file, bytes: 0, crc32: 0, shapes, codeHash, ...(apart[0] && { apart }) };
     const endedMs = this.lastWriteMs;
     return { written, revision, codeHash, endedMs, place: "container", folder, entry: undefined };
   }
 
   #revisionOf({ revision }: DoneEntry): number {
-    return revision ?? revisionOfOlderLines(this.known.run);
+    return revision ?? revisionOfOlderLines(this.storedRun.run);
   }
 
   /** The code that the calls of a revision ran, for a result that does not say. */
   #codeOf(revision: number): string {
-    const { code } = this.known.run;
+    const { code } = this.storedRun.run;
     return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
   }
 

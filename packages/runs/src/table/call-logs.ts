@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { isGone, namesIn } from "@acme/runtime/files";
 import { isPackOf } from "../packs/pack-format.js";
 import { PackedLogs } from "../packs/packed-logs.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 
 /** The logs of a packed run, and the packs that they are in. */
-export async function packedLogsOf({ run, paths }: KnownRun) {
+export async function packedLogsOf({ run, paths }: StoredRun) {
   const place = { folder: paths.logs, name: paths.name, runId: run.runId };
   const packs = (await namesIn(paths.logs)).filter((file) => isPackOf(paths.name, file));
   return { place, packs, logs: await PackedLogs.read(place, packs) };
@@ -21,14 +21,14 @@ export async function packedLogsOf({ run, paths }: KnownRun) {
  * @param how - `lastBytes`: of a longer log it gives about so much of the end, after a mark
  */
 export function logReader(
-  known: KnownRun,
+  storedRun: StoredRun,
   { lastBytes = Number.POSITIVE_INFINITY }: { readonly lastBytes?: number } = {},
 ): (id: number) => Promise<string> {
-  const { logs: folder, name } = known.paths;
+  const { logs: folder, name } = storedRun.paths;
   let packed: ReturnType<typeof packedLogsOf> | undefined;
   return async (id) => {
-    if (known.rules.kind === "packed") {
-      packed ??= packedLogsOf(known);
+    if (storedRun.rules.kind === "packed") {
+      packed ??= packedLogsOf(storedRun);
       const text = (await packed).logs.textOf(id);
       return text.length > lastBytes ? `…${text.slice(-lastBytes)}` : text;
     }

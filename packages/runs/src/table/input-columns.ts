@@ -14,7 +14,7 @@ import {
 import { argumentNames, plainEntries } from "../inputs/given-arguments.js";
 import { pythonText } from "../inputs/python-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { givenArguments, readInputs } from "../records/stored-inputs.js";
 import type { TableField } from "./result-fields.js";
 
@@ -27,12 +27,12 @@ export interface InputFields {
 
 /** @returns undefined if the folder does not say what calls were given */
 export async function readInputFields(
-  known: KnownRun,
+  storedRun: StoredRun,
   count: number,
 ): Promise<InputFields | undefined> {
-  const inputs = await readInputs(known, { skipsCode: true }).catch(() => undefined);
+  const inputs = await readInputs(storedRun, { skipsCode: true }).catch(() => undefined);
   if (inputs !== undefined) return fieldsOfInputs(inputs);
-  const columns = (await givenArguments(known, count))?.map((column) => {
+  const columns = (await givenArguments(storedRun, count))?.map((column) => {
     return { name: column.name, values: plainEntries(column, count) };
   });
   return columns && ((at) => columns.flatMap(({ name, values }) => fieldsOf(values[at], [name])));

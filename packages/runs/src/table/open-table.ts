@@ -14,11 +14,11 @@ export interface OpenTable {
 
 /** @param calls - all of the run, if the caller has them in memory */
 export async function openTable(state: RunState, calls?: readonly CallState[]): Promise<OpenTable> {
-  const { known } = state;
-  const inputs = await readInputFields(known, state.count);
+  const { storedRun } = state;
+  const inputs = await readInputFields(storedRun, state.count);
   const table = await TableRows.survey(state, inputs ?? (() => []), calls);
   const warnings = [
-    ...warningsOf(known.run),
+    ...warningsOf(storedRun.run),
     ...(inputs ? [] : [withoutInputs]),
     ...(table.hasTooMany ? [tooManyFields] : []),
     ...(table.unshown.length > 0 ? [unshownText(table.unshown)] : []),

@@ -3,7 +3,7 @@
 import { PyTuple, pythonNode, writePickle } from "@acme/python";
 import { readPart, readStart } from "../files/frame-files.js";
 import { storedFile } from "../files/stored-files.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { type RunResults, readResults } from "./read-results.js";
 import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
@@ -26,8 +26,8 @@ export class PythonValues {
     this.#state = state;
   }
 
-  static async load(known: KnownRun): Promise<PythonValues> {
-    return new PythonValues(await RunState.load(known));
+  static async load(storedRun: StoredRun): Promise<PythonValues> {
+    return new PythonValues(await RunState.load(storedRun));
   }
 
   get count(): number {
@@ -61,7 +61,7 @@ export class PythonValues {
 
   /** The result of a program, of JavaScript or of a Python file, as a JavaScript program gets it. */
   async #converted(id: number, outputs: number): Promise<Uint8Array> {
-    const { folder, name } = this.#state.known.paths;
+    const { folder, name } = this.#state.storedRun.paths;
     this.#results ??= readResults(folder, { name });
     const value = await (await this.#results).value(id);
     return pickleOf(outputs > 1 ? new PyTuple(value as never[]) : value);

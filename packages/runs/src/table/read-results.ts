@@ -104,10 +104,12 @@ export async function readResults<Fields extends object>(
   which: WhichRun = {},
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
-  const known = await findRun(folderOf(target), which);
-  const { state, table, warnings } = await openTable(await RunState.load(known, { streams: true }));
+  const storedRun = await findRun(folderOf(target), which);
+  const { state, table, warnings } = await openTable(
+    await RunState.load(storedRun, { streams: true }),
+  );
   const { columns } = table;
-  const readLog = logReader(known);
+  const readLog = logReader(storedRun);
   async function* eachRow(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
     for await (const batch of selectRows(table, selection)) {
       for (const cells of batch) {
@@ -165,7 +167,7 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
   const outputs = new Map<string, unknown>();
   try {
     // A single value that is all of a result is stored as a list of one, as ACME does.
-    const isWrapped = state.known.rules.layout === null && names.length === 1;
+    const isWrapped = state.storedRun.rules.layout === null && names.length === 1;
     for (const [name, array] of names.length > 0 ? await arraysOf(state, call, names) : []) {
       outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
     }
@@ -180,8 +182,8 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
 }
 
 /** @throws NoResultError if no call has that number */
-function positionOf({ known, count }: RunState, id: number): number {
-  const { ids } = known.calls;
+function positionOf({ storedRun, count }: RunState, id: number): number {
+  const { ids } = storedRun.calls;
   // Most calls keep their position in an update, and searching for each would take quadratic time.
   const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
   if (Number.isInteger(at) && at >= 0 && at < count) return at;

@@ -8,15 +8,15 @@ import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
 import type { FileRecord } from "../records/file-record.js";
 import { writeRunFile } from "../records/run-description.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { codePath } from "../records/run-paths.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
 import { keepSources, type Source, storeSources } from "../records/stored-sources.js";
 
 /** Everything that belongs to a plan. */
 export interface PlanRecords {
-  readonly before: KnownRun;
-  readonly next: KnownRun;
+  readonly before: StoredRun;
+  readonly next: StoredRun;
   /** The packed function, and the hash in the name of its file. */
   readonly code: { readonly hash: string; readonly frames: readonly Uint8Array[] };
   readonly inputs: EncodedInputs;

@@ -8,7 +8,7 @@ import { removeCopied } from "../container/container.js";
 import { resultLimits } from "../limits.js";
 import { dataOf, notesOf } from "../packs/pack-reader.js";
 import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { type CallState, RunState } from "../state/run-state.js";
 import { packedLogsOf } from "../table/call-logs.js";
 
@@ -17,17 +17,17 @@ import { packedLogsOf } from "../table/call-logs.js";
  * @returns how many files were deleted
  */
 export async function dropCopied(
-  known: KnownRun,
+  storedRun: StoredRun,
   { withRemoved }: { readonly withRemoved: boolean },
 ): Promise<number> {
-  if (known.rules.kind !== "packed") return removeCopied(known, { withRemoved });
-  const state = await RunState.load(known);
+  if (storedRun.rules.kind !== "packed") return removeCopied(storedRun, { withRemoved });
+  const state = await RunState.load(storedRun);
   // Of two copies of a record, the one that is kept must be intact.
-  const scrutiny = { checksSinceMs: -1 };
-  const removed = withRemoved ? [] : await state.removedCalls(scrutiny);
-  const calls = [...(await state.calls(scrutiny)), ...removed];
-  const { place, packs, logs } = await packedLogsOf(known);
-  const results = { ...place, folder: known.paths.payload };
+  const checks = { checksSinceMs: -1 };
+  const removed = withRemoved ? [] : await state.removedCalls(checks);
+  const calls = [...(await state.calls(checks)), ...removed];
+  const { place, packs, logs } = await packedLogsOf(storedRun);
+  const results = { ...place, folder: storedRun.paths.payload };
   await replacePacks(results, state.payload.packs, calls, (call) => neededRecord(state, call));
   await replacePacks(place, packs, calls, ({ id, newest }) =>
     logs.merged(id, newest?.revision ?? 0),

@@ -19,7 +19,7 @@ import { Journal } from "../records/journal.js";
 import { lacksFields } from "../records/migration.js";
 import { revisionAttributes, wantsLinks } from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
-import type { KnownRun } from "../records/run-file.js";
+import type { StoredRun } from "../records/run-file.js";
 import { isOwned, OwnerToken } from "../records/run-owner.js";
 import { refuseLinks } from "../records/run-trust.js";
 import { givenArguments } from "../records/stored-inputs.js";
@@ -30,11 +30,11 @@ import { dropCopied } from "./drop-copied.js";
 import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
 
 /** Has `work` done while this process owns the run. @throws RunInUseError, RunFolderLinkError */
-async function asOwner<T>(known: KnownRun, work: (state: RunState) => Promise<T>): Promise<T> {
-  refuseLinks(known.paths);
-  const owner = await OwnerToken.claim(known.paths.records);
+async function asOwner<T>(storedRun: StoredRun, work: (state: RunState) => Promise<T>): Promise<T> {
+  refuseLinks(storedRun.paths);
+  const owner = await OwnerToken.claim(storedRun.paths.records);
   try {
-    return await work(await RunState.load(await reopenRun(known)));
+    return await work(await RunState.load(await reopenRun(storedRun)));
   } finally {
     await owner.release();
   }
@@ -45,8 +45,8 @@ export async function securedContent(
   state: RunState,
   calls: readonly CallState[],
 ): Promise<ContainerContent> {
-  const { known, count } = state;
-  const { run, rules, paths } = known;
+  const { storedRun, count } = state;
+  const { run, rules, paths } = storedRun;
   const journal = await Journal.open(paths.journal);
   const how = { restores: true, removes: "nothing" } as const;
   const secured = await secureResults(state, calls, journal, how).finally(() => journal.close());
@@ -58,10 +58,10 @@ export async function securedContent(
     layout: rules.layout,
     kind: rules.kind ?? "files",
     count,
-    calls: known.calls,
+    calls: storedRun.calls,
     outdated: idsWithOutdatedFiles(state, calls),
     attributes: { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) },
-    inputs: await givenArguments(known, count),
+    inputs: await givenArguments(storedRun, count),
     results: calls.map(({ id, result }) => result && secured.get(id)?.written),
     usages,
     isLinked: await wantsLinks(paths),
@@ -78,15 +78,15 @@ const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]
  * @returns whether it was
  */
 export async function refreshContainer(
-  known: KnownRun,
+  storedRun: StoredRun,
   isLive: () => Promise<boolean> = async () => false,
 ): Promise<boolean> {
-  if (!isOwn(known) || !(await isBehind(known)) || (await isLive())) return false;
+  if (!isOwn(storedRun) || !(await isBehind(storedRun)) || (await isLive())) return false;
   try {
-    return await asOwner(known, async (state) => {
+    return await asOwner(storedRun, async (state) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
       const results = calls.flatMap(({ result }) => result?.written ?? []);
-      if (isCopied(state.known.run, results, await wantsLinks(known.paths))) {
+      if (isCopied(state.storedRun.run, results, await wantsLinks(storedRun.paths))) {
         calls = await state.calls({ checksSinceMs: -1 });
       }
       if ((await onlyInContainer(state, calls)).length > 0) return false;
@@ -102,8 +102,8 @@ export async function refreshContainer(
 }
 
 /** Whoever ended a run in good order, also by Ctrl-C, has written its container last. */
-async function isBehind(known: KnownRun): Promise<boolean> {
-  const { run, rules, paths } = known;
+async function isBehind(storedRun: StoredRun): Promise<boolean> {
+  const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized" || isInContainer(run) || (await isOwned(paths.records))) {
     return false;
   }
@@ -118,7 +118,7 @@ async function isBehind(known: KnownRun): Promise<boolean> {
     const isUnknown = appendedMs === writtenMs && writtenMs % 1_000 === 0;
     return packs.length > 0 && (appendedMs > writtenMs || isUnknown);
   }
-  const { journal, staging } = await RunState.load(known, { streams: true });
+  const { journal, staging } = await RunState.load(storedRun, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
   // Times of files advance in steps of up to a second: a result may have that of the container.
@@ -126,7 +126,7 @@ async function isBehind(known: KnownRun): Promise<boolean> {
 }
 
 /** Whoever looks at the run of somebody else changes nothing. */
-function isOwn({ paths }: KnownRun): boolean {
+function isOwn({ paths }: StoredRun): boolean {
   const uid = statCached(paths.records)?.uid;
   return uid !== undefined && uid === (process.getuid?.() ?? uid);
 }
@@ -140,13 +140,13 @@ function isReadOnly(error: unknown): boolean {
 }
 
 /** @throws RunInUseError; ArgumentError without a container, or if results are damaged; Hdf5Error */
-export async function consolidateRun(known: KnownRun): Promise<void> {
-  const { run, rules, paths } = known;
+export async function consolidateRun(storedRun: StoredRun): Promise<void> {
+  const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized") {
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
-  if (isInContainer(run) && !(await needsFields(known))) return;
-  await asOwner(known, async (state) => {
+  if (isInContainer(run) && !(await needsFields(storedRun))) return;
+  await asOwner(storedRun, async (state) => {
     if ((await state.held())?.isWhole) await addFields(state);
     else if (!isInContainer(run))
       await holdResults(await securedContent(state, await checked(state)));
@@ -175,13 +175,13 @@ export const damagedFiles = (calls: readonly CallState[]): string[] =>
 export const damagedText = (damaged: readonly string[]): string =>
   `damaged, with a wrong checksum: ${firstOf(damaged, ", ", storageLimits.fallbacksTold)}`;
 
-async function needsFields({ paths }: KnownRun): Promise<boolean> {
+async function needsFields({ paths }: StoredRun): Promise<boolean> {
   const hasFields = fieldsIn(await inspectFile(paths.container, [])) !== undefined;
   return lacksFields(hasFields, await namesIn(paths.payload));
 }
 
 async function addFields(state: RunState): Promise<void> {
-  if (!(await needsFields(state.known))) return;
+  if (!(await needsFields(state.storedRun))) return;
   const calls = await state.calls({ checksSinceMs: -1 });
   // The container has the only good copy of a result whose file is damaged or gone.
   if (calls.some(({ result }) => result === undefined || result.place === "container")) return;
@@ -189,22 +189,22 @@ async function addFields(state: RunState): Promise<void> {
 }
 
 /** @returns how many files were deleted @throws RunInUseError; ArgumentError if results are missing; Hdf5Error */
-export async function tidyRun(known: KnownRun): Promise<number> {
-  if (known.rules.kind === "serialized") {
-    const { folder } = known.paths;
+export async function tidyRun(storedRun: StoredRun): Promise<number> {
+  if (storedRun.rules.kind === "serialized") {
+    const { folder } = storedRun.paths;
     throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
   }
-  return asOwner(known, async (state) => {
-    const { run, paths } = state.known;
+  return asOwner(storedRun, async (state) => {
+    const { run, paths } = state.storedRun;
     await ((await state.held())?.isWhole ? addFields(state) : putInside(state));
     if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
     await removeStaging(state);
-    return dropCopied(state.known, { withRemoved: true });
+    return dropCopied(state.storedRun, { withRemoved: true });
   });
 }
 
 async function putInside(state: RunState): Promise<void> {
-  const { run, paths } = state.known;
+  const { run, paths } = state.storedRun;
   const calls = await checked(state);
   const missing = calls.filter(({ result }) => result === undefined).length;
   if (missing > 0) {

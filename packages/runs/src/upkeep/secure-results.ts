@@ -31,7 +31,7 @@ export async function secureResults(
   journal: Journal,
   { restores, removes }: Securing,
 ): Promise<Map<number, StoredResult>> {
-  const { paths } = state.known;
+  const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
   const inside = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
   if (inside.length > 0) await mkdir(paths.payload, { recursive: true });
@@ -103,14 +103,14 @@ export async function removeStaging({ staging }: RunState): Promise<void> {
  * their files back: it has the fields of objects, and one of an earlier plan has other positions.
  */
 export async function onlyInContainer(state: RunState, calls: readonly CallState[]) {
-  const { run, paths } = state.known;
+  const { run, paths } = state.storedRun;
   const lost = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
   const summary = lost.length === 0 ? undefined : await inspectFile(paths.container, []);
   if (summary?.attributes.get("run_id") !== run.runId) return [];
   const held = await state.held();
   const hasFields = fieldsIn(summary) !== undefined;
   const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
-  const pending = new Set(state.known.calls.pending);
+  const pending = new Set(state.storedRun.calls.pending);
   // A call that had no result when the plan was accepted has none in the container of an earlier plan.
   const isInside = ({ id, at, entry }: CallState) =>
     entry?.shapes

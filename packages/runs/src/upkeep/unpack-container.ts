@@ -28,7 +28,7 @@ export async function unpackContainer(
   state: RunState,
   calls: readonly CallState[],
 ): Promise<Map<number, WrittenResult>> {
-  const { run, paths } = state.known;
+  const { run, paths } = state.storedRun;
   const { groups: inspectGroups, stacked } = await ((await state.held()) as HeldResults).readers();
   const byPosition = new Map(calls.map((call) => [call.at as number, call]));
   const groups = await inspectGroups?.([...byPosition.keys()].map((at) => `comp_${at}`));

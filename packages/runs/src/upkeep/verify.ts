@@ -46,11 +46,11 @@ export interface VerifyReport {
  * ```
  */
 export async function verify(target: RunTarget, which: WhichRun = {}): Promise<VerifyReport> {
-  const known = await findRun(folderOf(target), which);
-  const { run, paths } = known;
+  const storedRun = await findRun(folderOf(target), which);
+  const { run, paths } = storedRun;
   const { payload, container, name } = paths;
   const { output = "files" } = run;
-  const state = await RunState.load(known);
+  const state = await RunState.load(storedRun);
   const calls = await state.calls({ checksSinceMs: -1 });
   const { temporaries, others } = state.payload;
   const temporary = "a temporary file left by a process that died";

@@ -197,10 +197,10 @@ async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolea
  * ```
  */
 export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
-  const known = await findRun(folderOf(dir), which);
-  const { paths } = known;
+  const storedRun = await findRun(folderOf(dir), which);
+  const { paths } = storedRun;
   const run = submissionIn(paths);
-  const owner = run === undefined ? otherAuthorOf(known) : run.otherOwner;
+  const owner = run === undefined ? otherAuthorOf(storedRun) : run.otherOwner;
   if (owner !== undefined) {
     throw new OtherUsersRunError(
       paths.folder,

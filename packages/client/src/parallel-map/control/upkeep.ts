@@ -6,9 +6,9 @@ import {
   findRun,
   folderOf,
   isOwned,
-  type KnownRun,
   type RunTarget,
   refreshContainer,
+  type StoredRun,
   tidyRun,
   type WhichRun,
 } from "@acme/runs";
@@ -18,19 +18,19 @@ import { hasEnded, statusOf } from "../status/status.js";
 import { submissionIn } from "../status/submission.js";
 
 /** Undefined unless the run is detached and has not ended. */
-async function liveState({ paths }: KnownRun): Promise<string | undefined> {
+async function liveState({ paths }: StoredRun): Promise<string | undefined> {
   const submission = submissionIn(paths);
   const status = submission && (await statusOf(submission));
   return status && !hasEnded(status) ? status.state : undefined;
 }
 
 /** @throws NoRunError, RunDetachedError */
-async function idleRun(target: RunTarget, which: WhichRun): Promise<KnownRun> {
-  const known = await findRun(folderOf(target), which);
-  const state = await liveState(known);
+async function idleRun(target: RunTarget, which: WhichRun): Promise<StoredRun> {
+  const storedRun = await findRun(folderOf(target), which);
+  const state = await liveState(storedRun);
   // While a coordinator runs, the error names its process.
-  if (state === undefined || (await isOwned(known.paths.records))) return known;
-  throw new RunDetachedError(known.paths.folder, state);
+  if (state === undefined || (await isOwned(storedRun.paths.records))) return storedRun;
+  throw new RunDetachedError(storedRun.paths.folder, state);
 }
 
 /**
@@ -46,8 +46,8 @@ async function idleRun(target: RunTarget, which: WhichRun): Promise<KnownRun> {
  * ```
  */
 export async function updateContainer(target: RunTarget, which: WhichRun = {}): Promise<boolean> {
-  const known = await findRun(folderOf(target), which);
-  return refreshContainer(known, async () => (await liveState(known)) !== undefined);
+  const storedRun = await findRun(folderOf(target), which);
+  return refreshContainer(storedRun, async () => (await liveState(storedRun)) !== undefined);
 }
 
 /**
@@ -65,9 +65,9 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
  * ```
  */
 export async function consolidate(target: RunTarget, which: WhichRun = {}): Promise<string> {
-  const known = await idleRun(target, which);
-  await consolidateRun(known);
-  return known.paths.container;
+  const storedRun = await idleRun(target, which);
+  await consolidateRun(storedRun);
+  return storedRun.paths.container;
 }
 
 /**
@@ -88,10 +88,10 @@ export async function tidy(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<{ readonly container: string; readonly removed: number }> {
-  const known = await idleRun(target, which);
-  const removed = await tidyRun(known);
+  const storedRun = await idleRun(target, which);
+  const removed = await tidyRun(storedRun);
   // Those of a map that was refused.
-  const needed = await storedObjectFiles(known);
-  const objects = needed === undefined ? 0 : await dropObjects(known.paths, needed);
-  return { container: known.paths.container, removed: removed + objects };
+  const needed = await storedObjectFiles(storedRun);
+  const objects = needed === undefined ? 0 : await dropObjects(storedRun.paths, needed);
+  return { container: storedRun.paths.container, removed: removed + objects };
 }

@@ -21,12 +21,12 @@ import { clusterNotes } from "../options/cluster-options.js";
 import {
   type ComputeMapOptions,
   leavesFiles,
-  type MapPlan,
+  type MapDefinition,
   storageRules,
 } from "../options/compute-options.js";
 import { existingText, howToFollow, inputsText, storedFunctionText } from "../report/advice.js";
 import { runsAsStored } from "../rerun/stored-code.js";
-import { RunFolder } from "../session/run-folder.js";
+import { RunSession } from "../session/run-session.js";
 import {
   coordinatorProgram,
   logOf,
@@ -66,7 +66,7 @@ type Say = (text: string) => unknown;
  * @param isResumed - it keeps the options of its last submission
  */
 export async function detachRun(
-  given: MapPlan,
+  given: MapDefinition,
   asked: OwnDetachOptions,
   isResumed: boolean,
 ): Promise<DetachedRun> {
@@ -76,9 +76,9 @@ export async function detachRun(
     ...given.options,
     python: await interpreterOf({ ...given, options: withPython }),
   };
-  const plan = { ...given, options };
+  const definition = { ...given, options };
   const say: Say = (text) => options.progress === false || standardError.write(`acme: ${text}\n`);
-  const folder = await RunFolder.open(plan);
+  const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
     for (const text of folder.habits) standardError.write(`acme: WARNING: ${text}\n`);
@@ -88,9 +88,9 @@ export async function detachRun(
     const { options: own, note } = isResumed
       ? await withEarlierOptions(folder.paths, asked, options.advice)
       : { options: asked, note: undefined };
-    for (const text of [...startLines(plan, folder), ...(note ? [note] : [])]) say(text);
+    for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) say(text);
     await folder.checkRestorable();
-    submitted = await submit(plan, folder, own, say);
+    submitted = await submit(definition, folder, own, say);
   } catch (error) {
     await folder.discard();
     throw error;
@@ -117,7 +117,7 @@ function placeText({ request: { inJob, host }, jobs }: Submitted): string {
 }
 
 /** What an attached run would say before its first call. */
-function startLines({ fn, inputs, options, note }: MapPlan, folder: RunFolder): string[] {
+function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSession): string[] {
   const notes = [
     ...storageRules(options).notes,
     ...folder.notes,
@@ -133,7 +133,7 @@ function startLines({ fn, inputs, options, note }: MapPlan, folder: RunFolder): 
   ];
 }
 
-function refuseUndetachable({ inputs, options }: MapPlan, own: OwnDetachOptions): void {
+function refuseUndetachable({ inputs, options }: MapDefinition, own: OwnDetachOptions): void {
   const { client, signal, onProgress, stopClient, output = "files", resume } = options;
   const { coordinator = "job", thenCommand = "" } = own;
   const problems = [
@@ -156,22 +156,22 @@ interface Submitted {
 
 /** The plan is accepted only once the batch system has taken the jobs, so that a refused update costs nothing. */
 async function submit(
-  plan: MapPlan,
-  folder: RunFolder,
+  definition: MapDefinition,
+  folder: RunSession,
   own: OwnDetachOptions,
   say: Say,
 ): Promise<Submitted> {
   let memoryEstimate: Promise<number | undefined> | undefined;
-  const groups = jobGroups(plan, folder.done, async () => {
+  const groups = jobGroups(definition, folder.done, async () => {
     if (memoryEstimate === undefined)
       say("running a few calls locally to estimate their memory use");
-    memoryEstimate ??= plan.estimateMemory?.().catch(() => undefined);
+    memoryEstimate ??= definition.estimateMemory?.().catch(() => undefined);
     return memoryEstimate;
   });
   const [{ wish }] = groups;
   // Without a call to make, the background process finishes the container and nothing is queued.
-  const isComplete = folder.found === plan.inputs.count;
-  const provider = plan.options.local || isComplete ? undefined : await providerFor(wish);
+  const isComplete = folder.found === definition.inputs.count;
+  const provider = definition.options.local || isComplete ? undefined : await providerFor(wish);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
@@ -181,14 +181,17 @@ async function submit(
       ? undefined
       : await startLocalCluster({ ...(wish.withoutJobs ?? wish), workers: 1 });
   await trial?.close();
-  for (const note of clusterNotes(plan.options, trial)) say(note);
+  for (const note of clusterNotes(definition.options, trial)) say(note);
   const run = submissionOf(folder, provider?.name, own);
-  const request = { ...requestOf(run, plan, folder, own), module: provider?.detaching?.module };
+  const request = {
+    ...requestOf(run, definition, folder, own),
+    module: provider?.detaching?.module,
+  };
   await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
   // Without an owner, another map would take the private folder for that of an abandoned run.
   const token = await OwnerToken.claim(run.kept.folder);
   const queue = jobsOf(run);
-  const counts = { calls: plan.inputs.count, done: folder.found };
+  const counts = { calls: definition.inputs.count, done: folder.found };
   try {
     await writeJson(requestPath(run.kept.folder), request);
     await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
@@ -210,7 +213,7 @@ async function submit(
 }
 
 function submissionOf(
-  { paths: { folder, records, name } }: RunFolder,
+  { paths: { folder, records, name } }: RunSession,
   batchSystem: string | undefined,
   { coordinator }: OwnDetachOptions,
 ): Submission {
@@ -222,8 +225,8 @@ function submissionOf(
 
 function requestOf(
   run: Submission,
-  { options, inputs, cwd = process.cwd() }: MapPlan,
-  { session, inputBytes }: RunFolder,
+  { options, inputs, cwd = process.cwd() }: MapDefinition,
+  { session, inputBytes }: RunSession,
   { thenCommand, coordinatorOptions }: OwnDetachOptions,
 ): Omit<Request, "module"> {
   // These have done their work, or are stored with the run.

@@ -7,7 +7,7 @@ import { localResources } from "../../local-size.js";
 import type { TaskOptions } from "../../task-options.js";
 import { requestAt } from "../inputs/call-requests.js";
 import { taskNeeds } from "../options/cluster-options.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import type { DoneCalls } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
 import type { MapTask } from "./map-cluster.js";
@@ -75,7 +75,7 @@ interface Placing {
  * @throws NoClusterError if a call that is left fits on none of them; the signal's reason
  */
 export async function placeCalls(
-  { inputs, options }: MapPlan,
+  { inputs, options }: MapDefinition,
   placing: Placing,
 ): Promise<(index: number) => TaskOptions> {
   const { client, task, done } = placing;

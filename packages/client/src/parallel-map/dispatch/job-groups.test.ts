@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { repeatInputs } from "../inputs/inputs.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { optionLimits } from "../options/limits.js";
 import { jobGroups } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
@@ -10,7 +10,10 @@ import { neededBy, nextLimits, shareWorkers, sizeClasses } from "./size-classes.
 
 function fit() {}
 
-function planOf(gigabytes: readonly number[], options: MapPlan["options"] = {}): MapPlan {
+function planOf(
+  gigabytes: readonly number[],
+  options: MapDefinition["options"] = {},
+): MapDefinition {
   const requests = { memPerCall: { values: gigabytes.map((count) => count * 1e9) } };
   return { fn: fit, inputs: { ...repeatInputs(gigabytes.length, fit, []), requests }, options };
 }
@@ -21,20 +24,20 @@ const summary = (groups: ReturnType<typeof jobGroups>) =>
   });
 
 it("has one group, named after the function, for calls of one size", () => {
-  const plan = { fn: fit, inputs: repeatInputs(5, fit, []), options: { nWorkers: 2 } };
-  expect(jobGroups(plan, new Set([3]))).toMatchObject([
+  const definition = { fn: fit, inputs: repeatInputs(5, fit, []), options: { nWorkers: 2 } };
+  expect(jobGroups(definition, new Set([3]))).toMatchObject([
     { suffix: "", wish: { jobName: "fit", workers: 2, calls: 4 } },
   ]);
 });
 
 it("keeps the names and sizes of groups, whichever calls are left", () => {
-  const plan = planOf([30, 1, 1, 7, 1, 1, 8], { nWorkers: 4 });
-  expect(summary(jobGroups(plan))).toEqual([
+  const definition = planOf([30, 1, 1, 7, 1, 1, 8], { nWorkers: 4 });
+  expect(summary(jobGroups(definition))).toEqual([
     ["", 1, 2, 4],
     ["-size2", 8, 1, 2],
     ["-size3", 30, 1, 1],
   ]);
-  expect(summary(jobGroups(plan, new Set([1, 2, 4, 5, 6])))).toEqual([
+  expect(summary(jobGroups(definition, new Set([1, 2, 4, 5, 6])))).toEqual([
     ["", 1, 0, 0],
     ["-size2", 8, 1, 1],
     ["-size3", 30, 1, 1],
@@ -100,10 +103,12 @@ it.each([
 });
 
 it("takes the begin time that a resumed run has kept for past, if the run has made calls", () => {
-  const plan = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
+  const definition = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
   const starts = (keepsJobOptions: boolean, done: number[]) =>
-    jobGroups({ ...plan, keepsJobOptions }, new Set(done)).map(({ wish }) => wish.delayedStart);
+    jobGroups({ ...definition, keepsJobOptions }, new Set(done)).map(
+      ({ wish }) => wish.delayedStart,
+    );
   expect(starts(true, [0])).toEqual([{ hasCome: true }, { hasCome: true }]);
   for (const start of [...starts(true, []), ...starts(false, [0])])
-    expect(start).toBe(plan.delayedStart);
+    expect(start).toBe(definition.delayedStart);
 });

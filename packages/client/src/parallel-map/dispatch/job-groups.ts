@@ -3,7 +3,7 @@
 import type { ProvideOptions } from "../../provide-options.js";
 import { type CallRequest, differInSize } from "../inputs/call-requests.js";
 import { clusterWish } from "../options/cluster-options.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { largestOf, neededBy, shareWorkers, sizeClasses } from "./size-classes.js";
 
 /** One cluster of a map. */
@@ -26,14 +26,14 @@ export type DoneCalls = Pick<ReadonlySet<number>, "has" | "size">;
  * calls (`withoutJobs`), and the other groups are not needed.
  */
 export function jobGroups(
-  plan: MapPlan,
+  definition: MapDefinition,
   done: DoneCalls = new Set(),
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
-  const { requests = {}, count } = plan.inputs;
+  const { requests = {}, count } = definition.inputs;
   // A begin time or a dependency that is kept from an earlier start has come if that start made calls.
-  const hasRun = plan.keepsJobOptions && done.size > 0;
-  const resumed = hasRun ? { ...plan, delayedStart: { hasCome: true } } : plan;
+  const hasRun = definition.keepsJobOptions && done.size > 0;
+  const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
   const wishFor = (request: CallRequest, calls: number) =>
     jobWish(resumed, request, calls, estimateMemory);
   if (!differInSize(requests) || count === done.size) {
@@ -48,9 +48,10 @@ export function jobGroups(
     neededBy: neededBy(requests, all),
     callsDiffer: true,
   };
-  if (!mayHaveSeveral(plan)) return [{ suffix: "", wish: forAll, request: largest, indexes: all }];
-  const { nWorkers } = plan.options;
-  const shares = firstShares(plan, left);
+  if (!mayHaveSeveral(definition))
+    return [{ suffix: "", wish: forAll, request: largest, indexes: all }];
+  const { nWorkers } = definition.options;
+  const shares = firstShares(definition, left);
   // They decide how many workers a job with a whole node has, so they count all calls.
   const lasting = shareWorkers(
     nWorkers ?? 0,
@@ -69,7 +70,10 @@ export function jobGroups(
 }
 
 /** The workers that each group asks for at its start; undefined: as many as its provider sees fit. */
-function firstShares({ options, coordinator }: MapPlan, left: readonly (readonly number[])[]) {
+function firstShares(
+  { options, coordinator }: MapDefinition,
+  left: readonly (readonly number[])[],
+) {
   const calls = left.map(({ length }) => length);
   if (options.nWorkers === undefined) return calls.map((count) => (count === 0 ? 0 : undefined));
   // The jobs that a coordinator adopts have divided the workers already, and may be busy.
@@ -78,8 +82,8 @@ function firstShares({ options, coordinator }: MapPlan, left: readonly (readonly
 
 /** The cluster for so many calls with these options in place of the map's. */
 export function jobWish(
-  { fn, options, delayedStart }: MapPlan,
-  own: MapPlan["options"],
+  { fn, options, delayedStart }: MapDefinition,
+  own: MapDefinition["options"],
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
@@ -88,7 +92,7 @@ export function jobWish(
 }
 
 /** A cluster that stays after the map is the current client's, and there is only one of those. */
-function mayHaveSeveral({ options, coordinator }: MapPlan): boolean {
+function mayHaveSeveral({ options, coordinator }: MapDefinition): boolean {
   const isLocal = coordinator ? coordinator.batchSystem === undefined : options.local;
   return !isLocal && !options.allocation && options.stopClient !== false;
 }

@@ -10,7 +10,7 @@ import type { BatchJobs } from "../../target.js";
 import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
 import { startOwn } from "./map-client.js";
@@ -26,7 +26,7 @@ export interface Pool {
 }
 
 interface PoolParts {
-  readonly plan: MapPlan;
+  readonly definition: MapDefinition;
   readonly task: MapTask;
   readonly done: DoneCalls | undefined;
   /** The tasks that have not ended. */
@@ -64,12 +64,13 @@ export class JobPools {
   constructor(client: Client, parts: PoolParts, listener: SenderListener) {
     this.#parts = parts;
     this.#listener = listener;
-    const { plan, done } = parts;
-    this.#groups = jobGroups(plan, done, plan.estimateMemory);
+    const { definition, done } = parts;
+    this.#groups = jobGroups(definition, done, definition.estimateMemory);
     const [first, ...others] = this.#groups;
     this.first = this.#poolOf(client, first, "");
     // A cluster that is alone may have all workers.
-    const limit = others.length === 0 ? (plan.options.nWorkers ?? 0) : this.first.jobs.workers;
+    const limit =
+      others.length === 0 ? (definition.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
     if (others.length === 0) return;
@@ -78,7 +79,7 @@ export class JobPools {
     for (const group of others) {
       for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
       // An earlier coordinator may have left jobs of a group whose calls are done.
-      if (group.indexes?.length === 0 && plan.coordinator === undefined) continue;
+      if (group.indexes?.length === 0 && definition.coordinator === undefined) continue;
       const entry = this.#start(group, undefined, group.wish);
       this.#entries.set(group.suffix, entry);
       entry.pool
@@ -95,7 +96,7 @@ export class JobPools {
 
   /** The memory that a call has in its job, if the map has asked for any. */
   memoryOf(batch: CallBatch): number | undefined {
-    const options = { ...this.#parts.plan.options, ...this.#groupOf(batch).request };
+    const options = { ...this.#parts.definition.options, ...this.#groupOf(batch).request };
     return batch.size?.memoryBytes ?? taskNeeds(options).memoryBytes;
   }
 
@@ -128,10 +129,10 @@ export class JobPools {
 
   /** A suspended or unreachable job may still finish the calls that it began for an earlier coordinator. */
   async #reserveBegun(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
-    const { plan, task } = this.#parts;
-    if (plan.coordinator === undefined) return;
+    const { definition, task } = this.#parts;
+    if (definition.coordinator === undefined) return;
     for (const job of jobs.withoutWorkers) {
-      const ids = begunCalls(begunCallsFolder(plan.coordinator.kept.folder, job));
+      const ids = begunCalls(begunCallsFolder(definition.coordinator.kept.folder, job));
       const begun = batches.filter(({ indexes }) =>
         indexes.some((at) => ids.includes(task.idOf(at))),
       );
@@ -142,14 +143,14 @@ export class JobPools {
 
   /** For calls that were killed. If such jobs cannot run, only these calls fail. */
   #startLarger(batches: readonly [CallBatch, ...CallBatch[]]): Entry {
-    const { plan } = this.#parts;
-    const { nWorkers } = plan.options;
+    const { definition } = this.#parts;
+    const { nWorkers } = definition.options;
     const [batch] = batches;
     const group = this.#groupOf(batch);
-    const { memoryBytes, walltimeS: walltime = plan.options.walltime } = batch.size ?? {};
+    const { memoryBytes, walltimeS: walltime = definition.options.walltime } = batch.size ?? {};
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
     const own = { ...group.request, ...memory, walltime };
-    const sized = jobWish(plan, own, batches.length, plan.estimateMemory);
+    const sized = jobWish(definition, own, batches.length, definition.estimateMemory);
     // Under a limit, its first worker has to wait until another cluster has given one up.
     const wish = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
     // Only these calls may be left, for hours.
@@ -170,7 +171,7 @@ export class JobPools {
   }
 
   #start(group: JobGroup, size: JobSize | undefined, sized: ProvideOptions): Entry {
-    const { coordinator } = this.#parts.plan;
+    const { coordinator } = this.#parts.definition;
     const suffix = group.suffix + nameOf(size);
     const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + suffix };
     const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
@@ -192,19 +193,19 @@ export class JobPools {
 
   /** Without a limit on the total, a group may grow to what it has asked for, however few jobs it has adopted. */
   #bound(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
-    const isLimited = this.#parts.plan.options.nWorkers !== undefined;
+    const isLimited = this.#parts.definition.options.nWorkers !== undefined;
     const maximum = isLimited ? limit : size && dispatchLimits.largerJobs;
     jobs.releaseIdle({ minimum: 0, ...(maximum !== undefined && { maximum }) });
   }
 
   #poolOf(client: Client, { request }: JobGroup, suffix: string): Pool {
-    const { plan, task, listenerFor } = this.#parts;
+    const { definition, task, listenerFor } = this.#parts;
     const jobs = client.session.cluster?.batchJobs as BatchJobs;
     const listener = listenerFor(client, jobs);
     const onEvent: SenderListener["onEvent"] = (event) =>
       listener.onEvent(event.type === "slots" ? this.#allSlots(suffix, event.count) : event);
     // A call takes as much of a worker as the largest of its group, for which the worker was sized.
-    const options = { ...task.options, ...taskNeeds({ ...plan.options, ...request }) };
+    const options = { ...task.options, ...taskNeeds({ ...definition.options, ...request }) };
     const sender = new TaskSender(client, { ...task, options }, { ...listener, onEvent });
     return { client, jobs, sender };
   }
@@ -232,7 +233,7 @@ export class JobPools {
 
   /** @throws NoClusterError if no cluster has a worker within `setupTimeout` */
   async #awaitFirstWorker(): Promise<void> {
-    const { setupTimeout } = this.#parts.plan.options;
+    const { setupTimeout } = this.#parts.definition.options;
     if (setupTimeout === undefined) return;
     const limits = { timeoutMs: setupTimeout * 1_000, signal: this.#over.signal };
     const waits = [...this.#entries.values()].map(async ({ pool }) =>
@@ -251,7 +252,7 @@ export class JobPools {
   #shareWorkers(): void {
     if (this.#entries.size === 1) return;
     for (const { sender } of this.started) sender.rest();
-    const { nWorkers } = this.#parts.plan.options;
+    const { nWorkers } = this.#parts.definition.options;
     // A cluster that is starting may adopt jobs, which count too.
     if (nWorkers === undefined || this.#starting > 0) return;
     const open = groupBy([...this.#parts.batches.values()], (batch) => this.suffixOf(batch));

@@ -12,7 +12,7 @@ import type { BatchJobs, JobTime } from "../../target.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
 import { CallKilledError, errorCodeOf } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
-import { type MapPlan, mapRules } from "../options/compute-options.js";
+import { type MapDefinition, mapRules } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { readJson, writeJson } from "../status/records.js";
 import type { DoneCalls } from "./job-groups.js";
@@ -31,7 +31,7 @@ interface Cut {
 }
 
 interface SentRun {
-  readonly plan: MapPlan;
+  readonly definition: MapDefinition;
   readonly done: DoneCalls | undefined;
   /** The position of a call that was killed for memory together with the last coordinator. */
   readonly killedBefore: number | undefined;
@@ -42,7 +42,7 @@ const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(si
 
 export class JobSender implements CallSender {
   hasGivenUp = false;
-  readonly #plan: MapPlan;
+  readonly #definition: MapDefinition;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
   readonly #pools: JobPools;
@@ -55,18 +55,19 @@ export class JobSender implements CallSender {
 
   constructor(
     client: Client,
-    { plan, done, killedBefore }: SentRun,
+    { definition, done, killedBefore }: SentRun,
     task: MapTask,
     listener: SenderListener,
   ) {
-    this.#plan = plan;
+    this.#definition = definition;
     this.#task = task;
     this.#killedBefore = killedBefore;
     this.#listener = listener;
-    const path = plan.coordinator && join(plan.coordinator.kept.folder, "time-limits.json");
+    const path =
+      definition.coordinator && join(definition.coordinator.kept.folder, "time-limits.json");
     this.#cuts = (path && readJson(path)) || {};
     const listenerFor = this.#listenerFor.bind(this);
-    const parts = { plan, task, done, batches: this.#batches, listenerFor };
+    const parts = { definition, task, done, batches: this.#batches, listenerFor };
     this.#pools = new JobPools(client, parts, listener);
     if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
   }
@@ -93,7 +94,7 @@ export class JobSender implements CallSender {
     this.#killedBefore = undefined;
     // It counts as sent, even if it is the only call that is left.
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
-    const { job = "" } = this.#plan.coordinator?.memoryKill ?? {};
+    const { job = "" } = this.#definition.coordinator?.memoryKill ?? {};
     this.#killed(killed, this.#pools.first.jobs, job);
   }
 
@@ -110,7 +111,7 @@ export class JobSender implements CallSender {
   }
 
   #wasKilledBefore(batch: CallBatch): boolean {
-    const { kept, memoryKill } = this.#plan.coordinator ?? {};
+    const { kept, memoryKill } = this.#definition.coordinator ?? {};
     if (batch.indexes.length > 1 || batch.indexes[0] !== this.#killedBefore) return false;
     // Otherwise that kill was charged already, and the call has moved on to a larger job.
     return memoryKill?.cluster === `${kept?.name}${this.#pools.suffixOf(batch)}`;
@@ -194,7 +195,7 @@ export class JobSender implements CallSender {
 
   /** @returns those of these calls whose jobs have ended at their time limit */
   async #chargeEndedJobs(batches: readonly CallBatch[]): Promise<CallBatch[]> {
-    const jobs = await this.#plan.coordinator?.listJobs().catch(() => undefined);
+    const jobs = await this.#definition.coordinator?.listJobs().catch(() => undefined);
     return batches.filter((batch) => {
       const cut = this.#cuts[cutName(batch)];
       if (cut?.job === undefined) return false;
@@ -239,7 +240,7 @@ export class JobSender implements CallSender {
         ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
           `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
-          `raise ${memorySetting(this.#plan.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
+          `raise ${memorySetting(this.#definition.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
     const fault = faultOf(new CallKilledError(isTime ? "time" : "memory", text), worker);
     const larger = isTime ? this.#moreTime(batch, jobs, walltimeMs) : this.#moreMemory(batch, jobs);
     this.#listener.onEvent({
@@ -256,7 +257,7 @@ export class JobSender implements CallSender {
 
   /** Undefined at the ceiling, and without one. */
   #moreMemory(batch: CallBatch, jobs: BatchJobs): JobSize | undefined {
-    const { options } = this.#plan;
+    const { options } = this.#definition;
     const had = this.#memoryOf(batch, jobs) ?? 0;
     const wanted = had * mapRules(options).retries.memoryFactor || Number.POSITIVE_INFINITY;
     const memoryBytes = Math.ceil(Math.min(wanted, parseBytes(options.maxMem ?? 0)));
@@ -264,7 +265,7 @@ export class JobSender implements CallSender {
   }
 
   #moreTime({ size }: CallBatch, jobs: BatchJobs, hadMs: number): JobSize | undefined {
-    const { maxWalltime } = this.#plan.options;
+    const { maxWalltime } = this.#definition.options;
     // A site may grant less than was asked for. The request must grow all the same, or it would be repeated.
     const lastMs = Math.max(hadMs, 1_000 * (size?.walltimeS ?? 0));
     const ms = Math.min(2 * lastMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));

@@ -16,7 +16,7 @@ import { currentClient, setCurrentClient } from "../../current-client.js";
 import { isInTask } from "../../in-task.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import { pickledOf, pythonFacts } from "../../python/python-function.js";
-import type { ComputeMapOptions, MapPlan } from "../options/compute-options.js";
+import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { idleAllocationText } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
 import { LocalWorkers } from "./local-workers.js";
@@ -31,7 +31,7 @@ interface MapClientOptions
   /** What a cluster is to be like that is started for the map. */
   readonly wish: ProvideOptions;
   /** Undefined if the cluster is for other work than the calls. */
-  readonly plan?: MapPlan | undefined;
+  readonly definition?: MapDefinition | undefined;
   /** From {@link startAhead}. */
   readonly started?: LocalWorkers | undefined;
 }
@@ -47,7 +47,7 @@ type OwnClient = ClientOrigin & {
 };
 
 /** A JavaScript function may submit tasks of its own, and a cluster that stays may get larger maps. */
-function needsOneWorkerPerCall({ fn, options }: MapPlan): boolean {
+function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
   const ranks = commandSpec(fn)?.ranks ?? options.ranks;
   const isProcess = pythonFacts(fn) !== undefined || commandSpec(fn) !== undefined;
   return isProcess && ranks === undefined && options.stopClient !== false;
@@ -58,17 +58,17 @@ function needsOneWorkerPerCall({ fn, options }: MapPlan): boolean {
  * not done for an existing run, which may have no calls left. Errors show when the map asks for a cluster.
  */
 export async function startAhead(
-  plan: MapPlan,
+  definition: MapDefinition,
   signal: AbortSignal,
 ): Promise<LocalWorkers | undefined> {
-  const { fn, inputs, options, isHere, coordinator } = plan;
+  const { fn, inputs, options, isHere, coordinator } = definition;
   const { outputDir, client, local, resume } = options;
   const hasCluster = isHere || coordinator || client || (!local && (currentClient() || isInTask()));
-  if (hasCluster || !pythonFacts(fn) || !needsOneWorkerPerCall(plan)) return undefined;
+  if (hasCluster || !pythonFacts(fn) || !needsOneWorkerPerCall(definition)) return undefined;
   try {
     const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
-    const [{ wish }] = jobGroups(plan);
+    const [{ wish }] = jobGroups(definition);
     return local || !(await providerFor(wish)) ? await LocalWorkers.take(wish, signal) : undefined;
   } catch {
     return undefined;
@@ -102,16 +102,21 @@ export async function withClient<T>(
   try {
     return await use(client, from, leave);
   } finally {
-    const { plan, signal } = options;
+    const { definition, signal } = options;
     const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
-    if (workers && plan && pickledOf(plan.fn) && mayStay) await workers.release(spareFor(plan));
+    if (workers && definition && pickledOf(definition.fn) && mayStay)
+      await workers.release(spareFor(definition));
     else await leave();
   }
 }
 
-function spareFor(plan: MapPlan) {
-  const { python, gracePeriodMs } = plan.options;
-  return { like: pythonSpecOf(plan, python as string, []), share: shareOf(plan), gracePeriodMs };
+function spareFor(definition: MapDefinition) {
+  const { python, gracePeriodMs } = definition.options;
+  return {
+    like: pythonSpecOf(definition, python as string, []),
+    share: shareOf(definition),
+    gracePeriodMs,
+  };
 }
 
 function originOf({ client }: MapClientOptions): string {
@@ -121,13 +126,14 @@ function originOf({ client }: MapClientOptions): string {
 
 /** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
 export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
-  const { wish, signal, setupTimeout, local, plan, started } = options;
+  const { wish, signal, setupTimeout, local, definition, started } = options;
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
   warnOfIdleAllocation(options);
   const provider = local || started ? undefined : await providerFor({ ...wish, signal });
-  const isPerCall = provider === undefined && plan !== undefined && needsOneWorkerPerCall(plan);
+  const isPerCall =
+    provider === undefined && definition !== undefined && needsOneWorkerPerCall(definition);
   const workers = started ?? (isPerCall ? await LocalWorkers.take(wish, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
     ? await startWith(provider, { ...wish, signal })

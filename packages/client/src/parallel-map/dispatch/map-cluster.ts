@@ -4,6 +4,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import {
   type CallJob,
+  type CallLocation,
   type CallShare,
   type CallsReport,
   type ContextRules,
@@ -15,7 +16,6 @@ import {
   returnResults,
   type SentCalls,
   type SubmittedScripts,
-  type Whereabouts,
   writeResults,
 } from "@acme/calls";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
@@ -54,7 +54,7 @@ import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import { differInSize, requestAt } from "../inputs/call-requests.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
-import { type MapPlan, storageRules } from "../options/compute-options.js";
+import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { callFacts } from "../rerun/call-files.js";
 import { storedModulesOf } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
@@ -134,27 +134,30 @@ interface ResultPlace {
 }
 
 /** The task carries the function, so that workers load it once. */
-export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined): Promise<MapTask> {
-  const { fn, inputs, options, isHere = false, cwd = process.cwd() } = plan;
+export async function taskOfMap(
+  definition: MapDefinition,
+  folder: ResultPlace | undefined,
+): Promise<MapTask> {
+  const { fn, inputs, options, isHere = false, cwd = process.cwd() } = definition;
   const { output = "files", ranks, timeLimitMs } = options;
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
-  const context = contextOf(plan, folder, name);
+  const context = contextOf(definition, folder, name);
   const isPython = pythonFacts(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
   const stored =
     folder && !isPython ? storedModulesOf(folder.paths, folder.files.record) : undefined;
   const called = isOnDask
     ? storingJob
-    : { ...(await calledOf(plan, folder, stored)), calls: inputs.layout };
+    : { ...(await calledOf(definition, folder, stored)), calls: inputs.layout };
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
   // A command has its own folder. A function needs a process to change it, since threads share theirs.
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
-  const share = shareOf(plan);
-  const scripts = folder && submittedScripts(plan, folder.files);
+  const share = shareOf(definition);
+  const scripts = folder && submittedScripts(definition, folder.files);
   const isElsewhere = isHere || isOnDask || ranks !== undefined;
   const job: CallJob = {
     ...called,
@@ -162,7 +165,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
     context,
     ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
-    ...(plan.coordinator && { notesBegun: true }),
+    ...(definition.coordinator && { notesBegun: true }),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),
@@ -177,11 +180,14 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const { shared, snapshot } = inputs;
   // Never by content: two runs of one map are two runs, and a random function differs each time.
   // All coordinators of a detached run use the same keys, so that workers go on with the calls that they run.
-  const prefix = mapKeyPrefix(name, (plan.coordinator?.id ?? randomUUID()).replaceAll("-", ""));
+  const prefix = mapKeyPrefix(
+    name,
+    (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
+  );
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
-  const placed = taskOptions(plan, changesFolder || (isFunction && sharesGpus(plan)));
-  const limitsOf = inputs.requests && ((index: number) => limitsOfCall(plan, index));
-  const batchMark = plan.coordinator ? `s${folder?.session}` : "";
+  const placed = taskOptions(definition, changesFolder || (isFunction && sharesGpus(definition)));
+  const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
+  const batchMark = definition.coordinator ? `s${folder?.session}` : "";
   const common = {
     task,
     snapshot,
@@ -194,7 +200,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
     options: placed,
   };
   if (!isOnDask) return { ...common, shared, python: undefined };
-  const given = functionOnDask(plan, context);
+  const given = functionOnDask(definition, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
     files &&
     fillPatterns(files.makes, { inputs: args, facts: callFacts(context, id), folder: cwd });
@@ -204,7 +210,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
 }
 
 function contextOf(
-  { options, isHere }: MapPlan,
+  { options, isHere }: MapDefinition,
   folder: ResultPlace | undefined,
   name: string,
 ): ContextRules {
@@ -222,18 +228,18 @@ function contextOf(
 
 /** What a task of our workers calls. By now the option `python` is the path of the interpreter. */
 async function calledOf(
-  plan: MapPlan,
+  definition: MapDefinition,
   folder: ResultPlace | undefined,
   stored: StoredModules | undefined,
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
-  const { fn, inputs, options, isHere } = plan;
+  const { fn, inputs, options, isHere } = definition;
   const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot, stored);
   if (pythonFacts(fn) === undefined) return { fn: onWorkers };
-  return jobInProcess(plan, options.python as string, folder?.files.sources);
+  return jobInProcess(definition, options.python as string, folder?.files.sources);
 }
 
 /** Options of tasks among those of a map; it tries calls again by itself. */
-function taskOptions({ options }: MapPlan, needsProcess: boolean): TaskOptions {
+function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOptions {
   const { priority, workers, allowOtherWorkers, ranks, maxDurationMs } = options;
   const executor = options.executor ?? (needsProcess ? "process" : undefined);
   const placed = { priority, workers, allowOtherWorkers, ranks };
@@ -241,11 +247,11 @@ function taskOptions({ options }: MapPlan, needsProcess: boolean): TaskOptions {
 }
 
 /** Calls with GPUs of their own may run on one worker. Native code in its threads would see them all. */
-const sharesGpus = ({ inputs: { requests }, options }: MapPlan): boolean =>
+const sharesGpus = ({ inputs: { requests }, options }: MapDefinition): boolean =>
   differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskNeeds(options).resources?.GPU);
 
 /** Undefined: the calls keep the variables of their slot. */
-export function shareOf({ fn, options }: MapPlan): CallShare | undefined {
+export function shareOf({ fn, options }: MapDefinition): CallShare | undefined {
   const { cpusPerCall: cpus } = options;
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
   const gpus = taskNeeds(options).resources?.GPU;
@@ -253,12 +259,12 @@ export function shareOf({ fn, options }: MapPlan): CallShare | undefined {
   return { threads: cpus && Math.max(1, Math.floor(cpus / ranks)), gpus };
 }
 
-function limitsOfCall(plan: MapPlan, index: number): SentCalls["limits"] {
-  const { requests } = plan.inputs;
-  const options = { ...plan.options, ...requestAt(requests, index) };
-  const timeLimitMs = plan.isHere ? undefined : options.timeLimitMs;
+function limitsOfCall(definition: MapDefinition, index: number): SentCalls["limits"] {
+  const { requests } = definition.inputs;
+  const options = { ...definition.options, ...requestAt(requests, index) };
+  const timeLimitMs = definition.isHere ? undefined : options.timeLimitMs;
   if (!differInSize(requests)) return { timeLimitMs };
-  const { threads, gpus = options.gpusPerCall } = shareOf({ ...plan, options }) ?? {};
+  const { threads, gpus = options.gpusPerCall } = shareOf({ ...definition, options }) ?? {};
   return { timeLimitMs, share: { threads, gpus, isExact: true } };
 }
 
@@ -267,7 +273,7 @@ export interface DoneCall {
   /** The value, or what is on disk of it. */
   readonly value: unknown;
   readonly durationMs?: number;
-  readonly where?: Whereabouts;
+  readonly where?: CallLocation;
   readonly usage?: Measured | undefined;
 }
 

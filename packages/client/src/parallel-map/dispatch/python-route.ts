@@ -27,10 +27,14 @@ import { calledByMap, modulesOf, pickledOf, pythonFacts } from "../../python/pyt
 import { checkShellInputs, shellInputsQuestion } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskNeeds } from "../options/cluster-options.js";
-import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
+import {
+  type ComputeMapOptions,
+  type MapDefinition,
+  storageRules,
+} from "../options/compute-options.js";
 import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
 
-type PythonMap = Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">;
+type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHere">;
 
 /**
  * The interpreter that our workers start for a map. Also finds the modules that its function imports.
@@ -39,20 +43,20 @@ type PythonMap = Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">;
  * @throws ArgumentError if there is no such interpreter, the file cannot define the function, or
  *   that does not take the inputs
  */
-export async function interpreterOf(plan: PythonMap): Promise<string | undefined> {
-  const facts = pythonFacts(plan.fn);
+export async function interpreterOf(definition: PythonMap): Promise<string | undefined> {
+  const facts = pythonFacts(definition.fn);
   if (facts === undefined) return undefined;
   modulesOf.delete(facts.target);
   try {
-    return await checkedInterpreter(plan, facts);
+    return await checkedInterpreter(definition, facts);
   } finally {
     // A plan needs them also where the calls are made elsewhere, or none is left.
-    if (!modulesOf.has(facts.target)) await findModules(facts, plan.cwd ?? process.cwd());
+    if (!modulesOf.has(facts.target)) await findModules(facts, definition.cwd ?? process.cwd());
   }
 }
 
-async function checkedInterpreter(plan: PythonMap, facts: PythonFacts) {
-  const { inputs, options, isHere, cwd = process.cwd() } = plan;
+async function checkedInterpreter(definition: PythonMap, facts: PythonFacts) {
+  const { inputs, options, isHere, cwd = process.cwd() } = definition;
   if (!isHere && options.python === undefined && (await goesToDask(options))) {
     if (options.callsPerProcess === undefined) return undefined;
     throw new ArgumentError(
@@ -63,9 +67,9 @@ async function checkedInterpreter(plan: PythonMap, facts: PythonFacts) {
   }
   const mayBeElsewhere = !isHere && options.client !== undefined;
   // A prologue may set PYTHONPATH; so may the configured one, for programs and for resumed runs.
-  const isTyped = options.advice === "shell" && plan.cwd === undefined;
+  const isTyped = options.advice === "shell" && definition.cwd === undefined;
   const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
-  const isStored = runsStoredModules(plan);
+  const isStored = runsStoredModules(definition);
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
   const question = isStored ? undefined : shellInputsQuestion(facts, { count, argumentsOf });
@@ -76,7 +80,7 @@ async function checkedInterpreter(plan: PythonMap, facts: PythonFacts) {
 }
 
 /** @throws ArgumentError for a JavaScript function, which shares its process with the worker */
-export function checkCallsPerProcess({ fn, options }: Pick<MapPlan, "fn" | "options">): void {
+export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" | "options">): void {
   if (options.callsPerProcess === undefined || pythonFacts(fn) || commandSpec(fn)) return;
   throw new ArgumentError(
     (spell) =>
@@ -110,11 +114,11 @@ function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
  * @param sources - the user's modules as the run has stored them; default: as they are now
  */
 export function jobInProcess(
-  plan: Pick<MapPlan, "fn" | "options" | "cwd">,
+  definition: Pick<MapDefinition, "fn" | "options" | "cwd">,
   executable: string,
   sources?: readonly Source[],
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
-  const spec = pythonSpecOf(plan, executable, sources);
+  const spec = pythonSpecOf(definition, executable, sources);
   return {
     fn: callPython.bind(null, spec),
     prepare: startPython.bind(null, spec),
@@ -124,7 +128,7 @@ export function jobInProcess(
 
 /** The function of a map as a Python process loads it. */
 export function pythonSpecOf(
-  { fn, options, cwd = process.cwd() }: Pick<MapPlan, "fn" | "options" | "cwd">,
+  { fn, options, cwd = process.cwd() }: Pick<MapDefinition, "fn" | "options" | "cwd">,
   executable: string,
   sources?: readonly Source[],
 ): PythonSpec {
@@ -166,7 +170,7 @@ export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
 };
 
 /** What Dask's workers call. */
-export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
+export function functionOnDask({ fn, options }: MapDefinition, context: ContextRules): AnyFunction {
   const { name, logs, logPacks, isShown } = context;
   const shown = isShown ? callLimits.logShownChars : 0;
   const rules: PythonCallRules = {

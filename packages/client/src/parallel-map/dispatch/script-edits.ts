@@ -4,13 +4,13 @@ import { resolve } from "node:path";
 import { readDeclared, ScriptWatch, type SubmittedScripts, scriptLimits } from "@acme/calls";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { shownPath } from "../rerun/call-files.js";
 import type { SessionFiles } from "../session/session-files.js";
 
 /** Undefined if there are none to watch. @throws ArgumentError */
 export function submittedScripts(
-  { fn, options, isHere, cwd = process.cwd() }: MapPlan,
+  { fn, options, isHere, cwd = process.cwd() }: MapDefinition,
   { record }: Pick<SessionFiles, "record">,
 ): SubmittedScripts | undefined {
   const { scripts = [], lookedMs = 0 } = record.watched ?? {};

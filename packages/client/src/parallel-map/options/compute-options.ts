@@ -171,7 +171,7 @@ export interface ComputeOnlyOptions {
 }
 
 /** A function, its calls and what was asked for: what a run is made from. */
-export interface MapPlan {
+export interface MapDefinition {
   readonly fn: (...args: never[]) => unknown;
   /** As they were when the run was asked for. */
   readonly inputs: Inputs;

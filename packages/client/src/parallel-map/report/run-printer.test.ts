@@ -5,12 +5,12 @@ import { commandText } from "@acme/runtime";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { repeatInputs } from "../inputs/inputs.js";
 import { RunPrinter } from "./run-printer.js";
-import { RunningReport } from "./run-report.js";
+import { MapReportBuilder } from "./run-report.js";
 
 function printed(print: (printer: RunPrinter) => void): string {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
-  print(new RunPrinter("f", new RunningReport(3), { prints: true }));
+  print(new RunPrinter("f", new MapReportBuilder(3), { prints: true }));
   return write.mock.calls.map(([text]) => text).join("");
 }
 

@@ -27,7 +27,7 @@ export interface MapReport {
   readonly elapsedMs: number;
 }
 
-export class RunningReport implements MapReport {
+export class MapReportBuilder implements MapReport {
   status: MapReport["status"] = "waiting";
   total: number;
   done = 0;

@@ -7,12 +7,12 @@ import { pickledOf } from "../../python/python-function.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { argumentsToShow } from "../inputs/inputs.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 
 export type ShownArguments = Pick<MapFailure, "args" | "pythonArguments">;
 
 export function shownArgumentsOf(
-  { fn, inputs }: Pick<MapPlan, "fn" | "inputs">,
+  { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">,
   row: OwnArgs,
 ): ShownArguments {
   const args = argumentsToShow(inputs, row).slice(0, passedCount(inputs));

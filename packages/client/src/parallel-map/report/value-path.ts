@@ -4,10 +4,10 @@ import { renamePath } from "@acme/serialize";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { argumentName } from "../inputs/parameters.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 
 /** The same error, whose path to a value that cannot be sent begins with what users know. */
-export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapPlan, "fn" | "inputs">): T {
+export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">): T {
   if (error instanceof Error) renamePath(error, (path) => wordsOf(path, fn, inputs));
   return error;
 }

@@ -6,10 +6,10 @@ import { command } from "../../command/command.js";
 import { pythonFromText } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { batchHabitWarnings } from "./batch-habits.js";
 
-const warningsOf = (fn: MapPlan["fn"], cwd = process.cwd(), local = false) =>
+const warningsOf = (fn: MapDefinition["fn"], cwd = process.cwd(), local = false) =>
   batchHabitWarnings({
     fn,
     inputs: zipInputs(fn, [[1, 2]]),

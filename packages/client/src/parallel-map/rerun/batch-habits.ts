@@ -5,7 +5,7 @@ import type { Template } from "@acme/calls";
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pickledOf, pythonFacts } from "../../python/python-function.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { shownPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
 import { textOf } from "./follow-scripts.js";
@@ -40,9 +40,9 @@ interface CodeText {
 }
 
 /** @param known - the files of the code, if a plan has found them already */
-export function batchHabitWarnings(plan: MapPlan, known?: CodeFiles): string[] {
-  const { fn, inputs, options } = plan;
-  const texts = codeTexts(plan, known ?? codeFiles(fn));
+export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles): string[] {
+  const { fn, inputs, options } = definition;
+  const texts = codeTexts(definition, known ?? codeFiles(fn));
   const spec = commandSpec(fn);
   const given = spec?.env.map(([name]) => name) ?? [];
   // With these options, calls inherit the index of the user's own array job.
@@ -67,14 +67,14 @@ export function batchHabitWarnings(plan: MapPlan, known?: CodeFiles): string[] {
   ];
 }
 
-function codeTexts({ fn, cwd = process.cwd() }: MapPlan, files: CodeFiles): CodeText[] {
+function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
   const paths = new Set([...files.scripts, ...files.modules]);
   const ofFiles = [...paths].map((path) => ({ name: shownPath(path, cwd), text: textOf(path) }));
   // The variables that a compiled program names are mostly those of its libraries.
   return [...ofFiles.filter(({ text }) => !text.includes("\0")), ownText(fn)];
 }
 
-function ownText(fn: MapPlan["fn"]): CodeText {
+function ownText(fn: MapDefinition["fn"]): CodeText {
   const spec = commandSpec(fn);
   if (spec !== undefined) {
     const fixed = (word: Template) => word.filter((part) => typeof part === "string").join("");

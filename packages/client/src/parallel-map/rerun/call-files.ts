@@ -18,7 +18,7 @@ import { firstOf } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { allArguments } from "../inputs/inputs.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 
 /** What is known of the files of a call before it runs. */
 export interface DeclaredPaths {
@@ -32,12 +32,12 @@ export interface DeclaredPaths {
 }
 
 /** The seed of a run, and its folder. */
-interface RunFacts {
+interface OutlookInput {
   readonly seed: number;
   readonly outputDir: string | null;
 }
 
-export const callFacts = ({ seed, outputDir }: RunFacts, taskId: number): CallFacts => ({
+export const callFacts = ({ seed, outputDir }: OutlookInput, taskId: number): CallFacts => ({
   taskId,
   seed: seedOf(seed, taskId),
   seed31: seed31Of(seed, taskId),
@@ -47,8 +47,8 @@ export const callFacts = ({ seed, outputDir }: RunFacts, taskId: number): CallFa
 
 /** @returns the files of a call, by its position and number; throws ArgumentError for a wrong place */
 export function callFilesOf(
-  { fn, inputs, options, cwd = process.cwd() }: MapPlan,
-  run: RunFacts,
+  { fn, inputs, options, cwd = process.cwd() }: MapDefinition,
+  run: OutlookInput,
 ): (index: number, taskId: number) => DeclaredPaths {
   const spec = commandSpec(fn);
   const declared = readDeclared(options);
@@ -104,10 +104,10 @@ export class NeededFiles {
 }
 
 /** For a map without a folder; one with a folder checks this when it looks at all its files. */
-export function refuseMissingNeeds(plan: MapPlan): void {
-  const { fn, inputs, options } = plan;
+export function refuseMissingNeeds(definition: MapDefinition): void {
+  const { fn, inputs, options } = definition;
   if (inputs.isLazy || (commandSpec(fn)?.files ?? readDeclared(options)) === undefined) return;
-  const filesAt = callFilesOf(plan, {
+  const filesAt = callFilesOf(definition, {
     seed: options.seed ?? 0,
     outputDir: options.outputDir ?? null,
   });
@@ -115,5 +115,5 @@ export function refuseMissingNeeds(plan: MapPlan): void {
   for (let index = 0; index < inputs.count; index++) {
     for (const pattern of filesAt(index, index).needs) needed.of(pattern, index);
   }
-  needed.refuseMissing(plan.cwd ?? process.cwd());
+  needed.refuseMissing(definition.cwd ?? process.cwd());
 }

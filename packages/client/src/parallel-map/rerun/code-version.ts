@@ -3,15 +3,15 @@
 import { createHash } from "node:crypto";
 import {
   type CodeVersion,
+  type DesiredState,
   type FileRecord,
   type FileSurvey,
   firstOf,
   hasSameContent,
   isSameProject,
-  type KnownRun,
   moveBetween,
-  type PlanMap,
   placeOf,
+  type StoredRun,
 } from "@acme/runs";
 import { shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
@@ -22,7 +22,7 @@ interface CodeRequest {
   readonly code: Code;
   readonly pickled: PickledPair | undefined;
   readonly files: CodeFiles;
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   readonly cwd: string;
   readonly record: FileRecord;
   readonly survey: FileSurvey;
@@ -31,7 +31,7 @@ interface CodeRequest {
 }
 
 export interface ComparedCode {
-  readonly ofPlan: PlanMap["code"];
+  readonly ofPlan: DesiredState["code"];
   /** Parts of a sentence, for the differences that stop a plain resume. */
   readonly blocking: readonly string[];
   /** The versions of the run, once this one is accepted with that revision. */
@@ -39,9 +39,9 @@ export interface ComparedCode {
 }
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
-  const { code, pickled, files, known, cwd, record, survey, isDecided } = request;
-  const { place, code: accepted } = known.run;
-  const isMoved = isSameProject(place, placeOf(cwd, known.paths.folder));
+  const { code, pickled, files, storedRun, cwd, record, survey, isDecided } = request;
+  const { place, code: accepted } = storedRun.run;
+  const isMoved = isSameProject(place, placeOf(cwd, storedRun.paths.folder));
   const hash = hashOf(code.hash, request);
   const edited = (paths: readonly string[]) =>
     paths.flatMap((path) => {
@@ -52,7 +52,11 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const direct = files.scripts.filter((path) => !files.sourced.includes(path));
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
   const switched = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
-  const blocking = [...(await codeDifferences(code, known, move)), ...switched, ...edited(direct)];
+  const blocking = [
+    ...(await codeDifferences(code, storedRun, move)),
+    ...switched,
+    ...edited(direct),
+  ];
   const changes = [...blocking, ...edited(files.sourced)];
   const last = accepted.at(-1);
   const former = code.formerParts && hashOf(code.formerHash as string, request);

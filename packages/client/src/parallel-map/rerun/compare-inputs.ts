@@ -4,9 +4,9 @@
 import type { Move } from "@acme/runs";
 import {
   type EncodedInputs,
-  type KnownRun,
   type MatchedCalls,
   matchCalls,
+  type StoredRun,
   taskIdAt,
 } from "@acme/runs";
 import { counted } from "@acme/runtime/text";
@@ -15,7 +15,7 @@ import { InputsChangedError } from "../errors/map-errors.js";
 import { callArguments, type Inputs, makeInputs } from "../inputs/inputs.js";
 import { sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
 import { changedArgument, type PickledPair } from "./pickled-changes.js";
 import { formerMapOf } from "./pickled-map.js";
@@ -29,18 +29,18 @@ export interface InputsComparison extends MatchedCalls {
 }
 
 interface StoredSide {
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   readonly move: Move | undefined;
   readonly pickled?: PickledPair | undefined;
 }
 
 /** @throws ArgumentError, InputsChangedError where calls cannot be matched */
 export async function compareInputs(
-  { fn, inputs, options }: Pick<MapPlan, "fn" | "inputs" | "options">,
+  { fn, inputs, options }: Pick<MapDefinition, "fn" | "inputs" | "options">,
   { facts }: EncodedInputs,
-  { known, move, pickled }: StoredSide,
+  { storedRun, move, pickled }: StoredSide,
 ): Promise<InputsComparison> {
-  const { run, paths, calls } = known;
+  const { run, paths, calls } = storedRun;
   const { update, plan, redo } = options.resume ?? {};
   if (inputs.isLazy && (update || plan || redo !== undefined)) {
     throw new ArgumentError(
@@ -68,7 +68,7 @@ export async function compareInputs(
   const then = run.count === null ? "any number of calls" : counted(run.count, "call");
   const counts = `${then} then, ${inputs.count} now`;
   const isOtherCount = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
-  const before = run.inputs.stored ? await restoreInputs(known) : undefined;
+  const before = run.inputs.stored ? await restoreInputs(storedRun) : undefined;
   const earlierKeys = before === undefined ? calls.keys : await callKeys(before);
   if (earlierKeys === undefined || inputs.isLazy) {
     const why = "calls cannot be matched where inputs are not stored or come from a generator";
@@ -77,7 +77,7 @@ export async function compareInputs(
       `${isOtherCount ? counts : "their checksum differs"}; ${why}`,
     );
   }
-  const movedKeys = before && move && (await callKeys(await restoreInputs(known, { move })));
+  const movedKeys = before && move && (await callKeys(await restoreInputs(storedRun, { move })));
   const keys = await callKeys(inputs);
   const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
   const former = formerMapOf(fn)?.inputs;
@@ -88,7 +88,7 @@ export async function compareInputs(
     const now = pickled?.before.format === undefined ? (former ?? inputs) : inputs;
     const changes = await sharedChanges(before, now, pickled);
     if (changes.length === 0)
-      changes.push(...replacedInput({ before, now, known, pickled }, matched));
+      changes.push(...replacedInput({ before, now, storedRun, pickled }, matched));
     differences.unshift(...changes);
   }
   const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
@@ -114,9 +114,9 @@ function replacedInput(
   sides: Omit<StoredSide, "move"> & { readonly before: Inputs; readonly now: Inputs },
   { ids = [], added, dropped }: MatchedCalls,
 ): string[] {
-  const { before, now, known, pickled } = sides;
+  const { before, now, storedRun, pickled } = sides;
   const newAt = ids.findIndex((id) => added.has(id));
-  const oldAt = [...range(before.count)].find((at) => taskIdAt(known.calls, at) === dropped[0]);
+  const oldAt = [...range(before.count)].find((at) => taskIdAt(storedRun.calls, at) === dropped[0]);
   if (pickled === undefined || newAt < 0 || oldAt === undefined) return [];
   const referencesOf = (inputs: Inputs, at: number) =>
     callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;

@@ -3,13 +3,13 @@
 
 import {
   type CallState,
+  type DesiredState,
   type EncodedInputs,
   FileRecord,
   firstOf,
   type HashFiles,
   moveBetween,
   type Plan,
-  type PlanMap,
   plan,
   planText,
   type RunState,
@@ -30,7 +30,7 @@ import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./
 import { type Code, isRestored, storedPickled } from "./stored-code.js";
 
 /** A map, packed, and what its folder holds. */
-export interface RunAndMap {
+export interface ComparisonInput {
   readonly map: MapInFolder;
   readonly code: Code;
   readonly inputs: EncodedInputs;
@@ -61,20 +61,20 @@ const newestOf = (calls: readonly CallState[]): Map<number, StoredResult> =>
   new Map(calls.flatMap(({ id, newest }) => (newest === undefined ? [] : [[id, newest] as const])));
 
 /** @throws DeclaredFileError, ArgumentError, InputsChangedError where no update could help */
-export async function compareRun(given: RunAndMap): Promise<Comparison> {
+export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   const { map, state, hashElsewhere } = given;
-  const { known, journal } = state;
+  const { storedRun, journal } = state;
   const { update, plan: isDryRun, acceptNewCode = false } = map.options.resume ?? {};
-  const move = moveBetween(known.run.place?.cwd, map.cwd);
+  const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
   const now = pickledOf(map.fn);
-  const before = now && (await storedPickled(known));
+  const before = now && (await storedPickled(storedRun));
   const pickled = before && { before, now };
-  const calls = await compareInputs(map, given.inputs, { known, move, pickled });
+  const calls = await compareInputs(map, given.inputs, { storedRun, move, pickled });
   const redo = callsToRedo(given, calls);
   const results = newestOf(given.calls);
   const [record, observations] = await Promise.all([
-    FileRecord.read(known, map.cwd),
-    observationsOf(known, map.cwd),
+    FileRecord.read(storedRun, map.cwd),
+    observationsOf(storedRun, map.cwd),
   ]);
   const ofCode = runsStoredModules(map)
     ? noCodeFiles
@@ -83,7 +83,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const activeUntilMs = activeUntil(state, results);
   const files = await lookAtFiles({
     map,
-    known,
+    storedRun,
     calls,
     results,
     record,
@@ -98,9 +98,9 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
   const { survey } = files;
-  const ofRun = { known, pickled, cwd: map.cwd, record, survey, isDecided };
+  const ofRun = { storedRun, pickled, cwd: map.cwd, record, survey, isDecided };
   const code = await compareCode({ code: given.code, files: ofCode, ...ofRun });
-  const asked: PlanMap = {
+  const asked: DesiredState = {
     ...files.ofMap,
     count: map.inputs.isLazy ? 0 : map.inputs.count,
     calls,
@@ -112,8 +112,8 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     redo,
   };
   const stored = {
-    revision: known.run.revision ?? 0,
-    accepted: known.calls,
+    revision: storedRun.run.revision ?? 0,
+    accepted: storedRun.calls,
     files: files.facts,
     hasNoFileTable: record.isFirst,
   };
@@ -140,7 +140,7 @@ function activeUntil({ journal }: RunState, results: ReadonlyMap<number, StoredR
 }
 
 /** @throws ArgumentError for a number that no call has */
-function callsToRedo({ map, redoesAll }: RunAndMap, calls: InputsComparison): Set<number> {
+function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsComparison): Set<number> {
   const { redo = [] } = map.options.resume ?? {};
   if (map.inputs.isLazy || (redo.length === 0 && !redoesAll)) return new Set();
   const all = new Set(Array.from({ length: map.inputs.count }, (_, at) => taskIdAt(calls, at)));
@@ -151,12 +151,12 @@ function callsToRedo({ map, redoesAll }: RunAndMap, calls: InputsComparison): Se
 
 /** Another version of the code is harmless while no result counts. */
 function refusalOf(
-  { map, state, calls: stored }: RunAndMap,
+  { map, state, calls: stored }: ComparisonInput,
   { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,
   planUpdate: () => Plan,
 ): Error | undefined {
   const { resume, advice } = map.options;
-  const { run, paths } = state.known;
+  const { run, paths } = state.storedRun;
   const done = stored.filter(({ at, result }) => at !== undefined && result).length;
   const isHarmless = done === 0 || resume?.acceptNewCode;
   const changes = isHarmless ? [] : [...code.blocking, ...planned.blockingCode];

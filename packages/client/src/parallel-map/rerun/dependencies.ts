@@ -16,16 +16,16 @@ import {
   folderListing,
   hasSameContent,
   hasSameSizeAndTime,
-  type KnownRun,
   type Observations,
   rerunLimits,
+  type StoredRun,
   stampFrom,
   statOf,
   taskIdAt,
   type WatchedFiles,
 } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 
@@ -54,7 +54,7 @@ export class Dependencies {
   readonly temporaryFolders = new Set<string>();
   /** Each group, and how many calls have it. */
   readonly uses = new Map<FileGroup, number>();
-  readonly #map: MapPlan & { readonly cwd: string };
+  readonly #map: MapDefinition & { readonly cwd: string };
   readonly #looking: Looking;
   readonly #ofCode: ReadonlySet<string>;
   /** What all calls get. */
@@ -66,7 +66,7 @@ export class Dependencies {
   readonly #ofPattern = new Map<string, FileGroup>();
   #folderRoom: number = rerunLimits.folderFiles;
 
-  constructor(map: MapPlan & { readonly cwd: string }, looking: Looking) {
+  constructor(map: MapDefinition & { readonly cwd: string }, looking: Looking) {
     this.#map = map;
     this.#looking = looking;
     this.#ofCode = new Set([...looking.code.scripts, ...looking.code.data]);
@@ -77,7 +77,7 @@ export class Dependencies {
    *
    * @returns the needed files, some of which may be missing
    */
-  async look({ run, paths }: KnownRun, calls: CallList): Promise<NeededFiles> {
+  async look({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;

@@ -10,7 +10,7 @@ import {
   sourceFile,
   type UsersModule,
 } from "../../python/python-function.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { ScriptFollower } from "./follow-scripts.js";
 import { moduleFiles } from "./script-places.js";
 import { isRestored } from "./stored-code.js";
@@ -39,7 +39,7 @@ function neighboursByText(target: PythonTarget): UsersModule[] {
 }
 
 /** Whether a function that is pickled, or named by its module, is resumed from the texts that its run has stored. */
-export function runsStoredModules({ fn, options }: Pick<MapPlan, "fn" | "options">): boolean {
+export function runsStoredModules({ fn, options }: Pick<MapDefinition, "fn" | "options">): boolean {
   const { update, plan, acceptNewCode } = options.resume ?? {};
   const takesFiles = update || plan || acceptNewCode;
   const hasModules = pythonFacts(fn)?.target.type === "module" || pickledOf(fn) !== undefined;

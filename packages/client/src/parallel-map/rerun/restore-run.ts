@@ -8,10 +8,10 @@ import {
   fileNameOf,
   findRun,
   type InputsReading,
-  type KnownRun,
   moveBetween,
   NoRunError,
   readInputs,
+  type StoredRun,
   type WhichRun,
   workingFolder,
 } from "@acme/runs";
@@ -44,7 +44,7 @@ export const whichMapNames = Object.keys({
 } satisfies All<WhichMap>);
 
 /** A map and where its results go. */
-export interface RestoredRun {
+export interface RestoredMap {
   readonly fn: (...args: never[]) => unknown;
   readonly inputs: Inputs;
   /** Where its calls read relative paths. */
@@ -54,11 +54,11 @@ export interface RestoredRun {
 }
 
 async function storedFunction(
-  known: KnownRun,
+  storedRun: StoredRun,
   how: Parameters<typeof restoreFunction>[1],
-): Promise<RestoredRun["fn"]> {
-  const { run, paths } = known;
-  const fn = await restoreFunction(known, how).catch((error: unknown) => {
+): Promise<RestoredMap["fn"]> {
+  const { run, paths } = storedRun;
+  const fn = await restoreFunction(storedRun, how).catch((error: unknown) => {
     if (error instanceof FunctionShipError) throw error;
     throw new NoRunError(paths.folder, "its function cannot be read", error);
   });
@@ -75,21 +75,21 @@ export async function restoreRun(
   dir: string,
   which: WhichMap,
   reading: InputsReading = {},
-): Promise<RestoredRun> {
-  const known = await findRun(dir, which);
-  const cwd = workingFolder(known.run.place, known.paths.folder);
-  const move = moveBetween(known.run.place?.cwd, cwd);
+): Promise<RestoredMap> {
+  const storedRun = await findRun(dir, which);
+  const cwd = workingFolder(storedRun.run.place, storedRun.paths.folder);
+  const move = moveBetween(storedRun.run.place?.cwd, cwd);
   const inputs = {
-    ...(await restoreInputs(known, { ...reading, move })),
-    requests: storedRequests(known),
+    ...(await restoreInputs(storedRun, { ...reading, move })),
+    requests: storedRequests(storedRun),
   };
-  const fn = which.fn ?? (await storedFunction(known, { move, reload: which.reload ?? false }));
-  const { layout, dtype, kind } = known.rules;
+  const fn = which.fn ?? (await storedFunction(storedRun, { move, reload: which.reload ?? false }));
+  const { layout, dtype, kind } = storedRun.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
   const options = {
-    ...(await earlierOptions(known.paths)),
+    ...(await earlierOptions(storedRun.paths)),
     output: kind,
-    outputDir: known.paths.folder,
+    outputDir: storedRun.paths.folder,
     resultShape: layout === null ? undefined : shape?.toSpliced(layout.stackAt, 0, null),
     resultDtype: dtype ?? undefined,
   };
@@ -100,9 +100,9 @@ export async function restoreRun(
  * Like {@link restoreRun}, with the modules as they were submitted. For a process that does nothing else: it
  * cannot load their files afterwards.
  */
-export async function restoreSubmitted(dir: string, which: WhichRun): Promise<RestoredRun> {
-  const known = await findRun(dir, which);
-  const stored = storedModulesOf(known.paths, await FileRecord.read(known, process.cwd()));
+export async function restoreSubmitted(dir: string, which: WhichRun): Promise<RestoredMap> {
+  const storedRun = await findRun(dir, which);
+  const stored = storedModulesOf(storedRun.paths, await FileRecord.read(storedRun, process.cwd()));
   if (stored !== undefined) useStoredModules(stored);
   return restoreRun(dir, which);
 }
@@ -125,8 +125,11 @@ export async function workingFolderOf(dir: string, which: WhichRun = {}): Promis
 }
 
 /** @throws NoRunError if they were too large to be kept, or are damaged */
-export async function restoreInputs(known: KnownRun, how: InputsReading = {}): Promise<Inputs> {
-  const { columns, ...rest } = await readInputs(known, { ...how, from: import.meta.url });
+export async function restoreInputs(
+  storedRun: StoredRun,
+  how: InputsReading = {},
+): Promise<Inputs> {
+  const { columns, ...rest } = await readInputs(storedRun, { ...how, from: import.meta.url });
   const named = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
   return makeInputs({ ...rest, columns: named });
 }
@@ -138,7 +141,7 @@ export async function restoreInputs(known: KnownRun, how: InputsReading = {}): P
  */
 export async function checkRestorable(
   { code, inputs }: { readonly code: Code; readonly inputs: EncodedInputs },
-  { paths }: KnownRun,
+  { paths }: StoredRun,
 ): Promise<void> {
   if (!inputs.facts.stored) {
     throw new NoRunError(

@@ -6,34 +6,34 @@ import { filesOf } from "@acme/calls";
 import {
   anyCall,
   anyEditor,
+  type DesiredState,
   type FileFacts,
   type FileRecord,
   FileSurvey,
   type FilesLine,
   type HashFiles,
-  type KnownRun,
   type MatchedCalls,
   type Move,
   moveBetween,
   type Observations,
-  type PlanMap,
   type ResultFacts,
   readObservations,
   rerunLimits,
+  type StoredRun,
   statOf,
   taskIdAt,
 } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { type NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { Dependencies } from "./dependencies.js";
 
-export type MapInFolder = MapPlan & { readonly cwd: string };
+export type MapInFolder = MapDefinition & { readonly cwd: string };
 
 /** Translates the paths that calls have recorded in another working directory, where those files are here. */
-export function observationsOf({ paths }: KnownRun, cwd: string): Promise<Observations> {
+export function observationsOf({ paths }: StoredRun, cwd: string): Promise<Observations> {
   const moves = new Map<string, Move | undefined>();
   return readObservations(paths, (from) => {
     if (!moves.has(from)) {
@@ -46,7 +46,7 @@ export function observationsOf({ paths }: KnownRun, cwd: string): Promise<Observ
 
 interface FilesRequest {
   readonly map: MapInFolder;
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   readonly calls: MatchedCalls;
   readonly results: ReadonlyMap<number, ResultFacts>;
   readonly record: FileRecord;
@@ -66,17 +66,20 @@ export interface RunFiles {
   readonly needed: NeededFiles;
   readonly facts: FileFacts;
   /** The part of what a map asks for that is about files. */
-  readonly ofMap: Pick<PlanMap, "groupsAt" | "missingProducts" | "products" | "shown" | "spell">;
+  readonly ofMap: Pick<
+    DesiredState,
+    "groupsAt" | "missingProducts" | "products" | "shown" | "spell"
+  >;
   /** What the owner of the run is to add to the lines of workers. */
   readonly unrecorded: readonly FilesLine[];
 }
 
 export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
-  const { map, known, calls, results, record, observations, code, activeUntilMs } = request;
+  const { map, storedRun, calls, results, record, observations, code, activeUntilMs } = request;
   const survey = new FileSurvey(record.table);
   const looking = { record, survey, observations, code };
   const dependencies = new Dependencies(map, looking);
-  const needed = await dependencies.look(known, calls);
+  const needed = await dependencies.look(storedRun, calls);
   const unrecorded = request.hasUnwatchedCalls ? unwatchedLines(request, dependencies) : [];
   for (const line of unrecorded) observations.add(line);
   let count = 0;
@@ -91,7 +94,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
   const products = productsOfReturning(request, dependencies, survey);
   await survey.hashDoubtful(request.hashElsewhere);
   const hasResult = (at: number) => results.has(taskIdAt(calls, at));
-  const isIgnored = ignoring(map.options.ignore ?? known.run.ignore, map.cwd);
+  const isIgnored = ignoring(map.options.ignore ?? storedRun.run.ignore, map.cwd);
   const spell = spellingFor(map.options.advice);
   const options = {
     needs: spell("needs", "--needs"),
@@ -119,9 +122,9 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
  * to have written one, or if they changed during an earlier revision too. Otherwise they stay input.
  */
 function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
-  const { map, known, activeUntilMs, results, observations } = request;
+  const { map, storedRun, activeUntilMs, results, observations } = request;
   const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs);
-  const revision = known.run.revision ?? 0;
+  const revision = storedRun.run.revision ?? 0;
   const calls = [...results.values()].filter((result) => result.revision === revision).length;
   const isFirstChange = (path: string) => {
     const seen = observations.changed.get(path)?.calls;

@@ -19,13 +19,13 @@ export async function storedShellRun(
   folder: string,
   name: string | undefined,
 ): Promise<StoredShellRun | undefined> {
-  const known = await findRun(folder, { name }).catch(() => undefined);
-  const keywords = known && (await storedKeywords(known).catch(() => undefined));
-  if (known === undefined || keywords === undefined) return undefined;
+  const storedRun = await findRun(folder, { name }).catch(() => undefined);
+  const keywords = storedRun && (await storedKeywords(storedRun).catch(() => undefined));
+  if (storedRun === undefined || keywords === undefined) return undefined;
   return {
     namedArguments: keywords[namedArgumentsMarker] as number | undefined,
     async calls() {
-      const inputs = await restoreInputs(known, { skipsCode: true }).catch(() => undefined);
+      const inputs = await restoreInputs(storedRun, { skipsCode: true }).catch(() => undefined);
       if (inputs === undefined) return undefined;
       return Array.from({ length: inputs.count }, (_, at) => callArguments(inputs, at));
     },

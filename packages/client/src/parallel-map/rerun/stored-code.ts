@@ -8,13 +8,13 @@ import type { PickledFunction } from "@acme/protocol";
 import {
   codePath,
   FileRecord,
-  type KnownRun,
   type Move,
   olderCodeHash,
   olderCommandFrames,
   type RunPaths,
   readFrames,
   refOf,
+  type StoredRun,
 } from "@acme/runs";
 import {
   codeChanges,
@@ -108,7 +108,7 @@ async function commandCode(command: CommandSpec): Promise<Code> {
 
 /** The function that a run was last computed with; its command, if it is one. */
 async function readCode(
-  { run, paths }: Pick<KnownRun, "run" | "paths">,
+  { run, paths }: Pick<StoredRun, "run" | "paths">,
   move: Move | undefined,
 ): Promise<Code & { readonly command?: CommandSpec }> {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
@@ -125,19 +125,21 @@ async function readCode(
 }
 
 /** The keyword arguments of a run's Python function; none for any other function. */
-export async function storedKeywords(known: KnownRun): Promise<PythonFacts["keywords"]> {
-  return (await dataIn((await readCode(known, undefined)).frames))?.keywords ?? {};
+export async function storedKeywords(storedRun: StoredRun): Promise<PythonFacts["keywords"]> {
+  return (await dataIn((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
 }
 
 /** The files of pickled objects that a run's function and inputs need; undefined for any other function. */
-export async function storedObjectFiles(known: KnownRun): Promise<readonly string[] | undefined> {
-  if (!existsSync(known.paths.objects)) return undefined;
-  return pickledIn(await dataIn((await readCode(known, undefined)).frames))?.files;
+export async function storedObjectFiles(
+  storedRun: StoredRun,
+): Promise<readonly string[] | undefined> {
+  if (!existsSync(storedRun.paths.objects)) return undefined;
+  return pickledIn(await dataIn((await readCode(storedRun, undefined)).frames))?.files;
 }
 
 /** Undefined unless the run has a function that Python has pickled, and its record can be read. */
-export async function storedPickled(known: KnownRun): Promise<PickledFunction | undefined> {
-  const code = await readCode(known, undefined).catch(() => undefined);
+export async function storedPickled(storedRun: StoredRun): Promise<PickledFunction | undefined> {
+  const code = await readCode(storedRun, undefined).catch(() => undefined);
   return code && pickledIn(await dataIn(code.frames));
 }
 
@@ -158,15 +160,15 @@ async function dataIn(frames: Frames): Promise<StoredData | undefined> {
  */
 export async function codeDifferences(
   code: Code,
-  known: KnownRun,
+  storedRun: StoredRun,
   move: Move | undefined,
 ): Promise<readonly string[]> {
-  const { sha256, stored = sha256 } = known.run.code.at(-1) ?? {};
+  const { sha256, stored = sha256 } = storedRun.run.code.at(-1) ?? {};
   if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
   const unknown = ["the function or something it uses changed"];
   try {
-    if ((await readCode(known, undefined)).hash === code.hash) return [];
-    const before = await readCode(known, move);
+    if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
+    const before = await readCode(storedRun, move);
     if (before.hash === code.hash) return [];
     if (before.command !== undefined) return ["the command, its options or its directory changed"];
     const changes = (await pickledChanges(before, code)) ?? codeChanges(before.frames, code.frames);
@@ -187,8 +189,8 @@ async function pickledChanges(stored: Code, code: Code): Promise<string[] | unde
 }
 
 /** Runs of earlier versions have none, nor have those on Dask's workers. */
-async function hasStoredModules(known: KnownRun): Promise<boolean> {
-  const { watched } = await FileRecord.read(known, known.run.place?.cwd ?? process.cwd());
+async function hasStoredModules(storedRun: StoredRun): Promise<boolean> {
+  const { watched } = await FileRecord.read(storedRun, storedRun.run.place?.cwd ?? process.cwd());
   return (watched?.sources.length ?? 0) > 0;
 }
 
@@ -215,11 +217,11 @@ interface Restoring {
  * @throws FunctionShipError if it cannot be loaded here; errors of the file system
  */
 export async function restoreFunction(
-  known: KnownRun,
+  storedRun: StoredRun,
   { move, reload }: Restoring,
 ): Promise<AnyFunction> {
-  const { command, ...read } = await readCode(known, move);
-  if (command !== undefined) return commandOf(command, known.run.function) as AnyFunction;
+  const { command, ...read } = await readCode(storedRun, move);
+  if (command !== undefined) return commandOf(command, storedRun.run.function) as AnyFunction;
   const code = reload ? codeOf(withCurrentModules(read.frames)) : read;
   const stored = await decodeValue(code.frames);
   if (typeof stored === "function") {
@@ -230,7 +232,7 @@ export async function restoreFunction(
   const { target, keywords } = stored as PythonFacts;
   if (target.type === "module") {
     const named = python(`${target.module}:${target.name}`).with(keywords);
-    if (!reload && (await hasStoredModules(known))) restored.set(named, read);
+    if (!reload && (await hasStoredModules(storedRun))) restored.set(named, read);
     return named;
   }
   const { text, name, filename, pickled } = target.source;
@@ -238,12 +240,12 @@ export async function restoreFunction(
     // The run folder may have been moved.
     const fn = pythonFromText({
       ...target.source,
-      pickled: { ...pickled, folder: known.paths.objects },
+      pickled: { ...pickled, folder: storedRun.paths.objects },
     });
     if (!reload) restored.set(fn, read);
     return fn;
   }
-  const { pythonFile = "" } = known.run;
+  const { pythonFile = "" } = storedRun.run;
   const path = move?.(pythonFile) ?? pythonFile;
   if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
   const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);

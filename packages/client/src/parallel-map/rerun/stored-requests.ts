@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { type KnownRun, NoRunError } from "@acme/runs";
+import { NoRunError, type StoredRun } from "@acme/runs";
 import { existsNow, removeFile } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
@@ -18,13 +18,13 @@ interface StoredRequests {
   readonly requests: CallRequests;
 }
 
-const pathOf = ({ paths }: KnownRun): string => join(paths.records, "requests.json");
+const pathOf = ({ paths }: StoredRun): string => join(paths.records, "requests.json");
 
 /** Replaces those of the start before; undefined: this start has the same for all calls. */
-export async function storeRequests(known: KnownRun, requests?: CallRequests): Promise<void> {
-  if (requests === undefined) return removeFile(pathOf(known));
-  const stored: StoredRequests = { inputs: known.run.inputs.sha256, requests };
-  await publishBytes(pathOf(known), [Buffer.from(JSON.stringify(stored))], { replace: true });
+export async function storeRequests(storedRun: StoredRun, requests?: CallRequests): Promise<void> {
+  if (requests === undefined) return removeFile(pathOf(storedRun));
+  const stored: StoredRequests = { inputs: storedRun.run.inputs.sha256, requests };
+  await publishBytes(pathOf(storedRun), [Buffer.from(JSON.stringify(stored))], { replace: true });
 }
 
 /**
@@ -32,22 +32,26 @@ export async function storeRequests(known: KnownRun, requests?: CallRequests): P
  *
  * @throws NoRunError if the record is damaged
  */
-export function storedRequests(known: KnownRun): CallRequests | undefined {
-  if (!existsNow(pathOf(known))) return undefined;
+export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
+  if (!existsNow(pathOf(storedRun))) return undefined;
   try {
-    const stored: StoredRequests = JSON.parse(readFileSync(pathOf(known), "utf8"));
-    return stored.inputs === known.run.inputs.sha256 ? stored.requests : undefined;
+    const stored: StoredRequests = JSON.parse(readFileSync(pathOf(storedRun), "utf8"));
+    return stored.inputs === storedRun.run.inputs.sha256 ? stored.requests : undefined;
   } catch (cause) {
     const why = "the resources of its calls cannot be read; run the map's own command again";
-    throw new NoRunError(pathOf(known), why, cause);
+    throw new NoRunError(pathOf(storedRun), why, cause);
   }
 }
 
 /** The advice of a run, by what its latest start has asked for. */
-export async function storedAdvice(usages: CallUsages, known: KnownRun) {
-  const requests = orElse(() => storedRequests(known), undefined);
+export async function storedAdvice(usages: CallUsages, storedRun: StoredRun) {
+  const requests = orElse(() => storedRequests(storedRun), undefined);
   // The recorded options may still have the one value of an earlier start.
   const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
-  const options = { ...(await earlierOptions(known.paths)), ...replaced, advice: "shell" } as const;
-  return requestAdvice(usages, options, requests, known.calls);
+  const options = {
+    ...(await earlierOptions(storedRun.paths)),
+    ...replaced,
+    advice: "shell",
+  } as const;
+  return requestAdvice(usages, options, requests, storedRun.calls);
 }

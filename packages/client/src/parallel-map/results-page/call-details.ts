@@ -20,16 +20,16 @@ const bytesOf = (value: unknown): number => Buffer.byteLength(pageJson(value));
 
 /** @param rows - the most important first, each with whether its call has failed */
 export async function readOutputs(
-  { known }: RunState,
+  { storedRun }: RunState,
   rows: readonly { readonly at: number; readonly hasFailed: boolean }[],
 ): Promise<Record<number, CallOutput>> {
   const { logs, logChars, logsBytes } = reportLimits;
-  const readLog = logReader(known, { lastBytes: logChars });
+  const readLog = logReader(storedRun, { lastBytes: logChars });
   const outputs: Record<number, CallOutput> = {};
   let bytes = 0;
   for (const { at, hasFailed } of rows.slice(0, logs)) {
-    const id = taskIdAt(known.calls, at);
-    const path = errorFilePath(known.paths, id);
+    const id = taskIdAt(storedRun.calls, at);
+    const path = errorFilePath(storedRun.paths, id);
     const error = hasFailed && !isLink(path) ? readJson<{ stack?: unknown }>(path) : undefined;
     const stack =
       typeof error?.stack === "string" ? shortenMiddle(error.stack, logChars) : undefined;

@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
 import type { Requested, ResultsPage } from "@acme/protocol/dashboard";
-import { FileRecord, firstOf, type KnownRun, type SessionStart, sessionsIn } from "@acme/runs";
+import { FileRecord, firstOf, type SessionStart, type StoredRun, sessionsIn } from "@acme/runs";
 import { shellQuote, shortenEnd } from "@acme/runtime/text";
 import { definedOnly, orElse } from "@acme/runtime/values";
 import { taskNeeds } from "../options/cluster-options.js";
@@ -12,14 +12,14 @@ import { observationsOf } from "../rerun/run-files.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
 
-export async function originOf(known: KnownRun): Promise<ResultsPage["origin"]> {
-  const { run, paths } = known;
+export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origin"]> {
+  const { run, paths } = storedRun;
   const starts = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
   const { folder = "", git, user, host } = starts.at(-1) ?? {};
   const cwd = run.place?.cwd ?? folder;
   const [record, observed] = await Promise.all([
-    FileRecord.read(known, cwd),
-    observationsOf(known, cwd),
+    FileRecord.read(storedRun, cwd),
+    observationsOf(storedRun, cwd),
   ]);
   const files = [run.pythonFile ?? [], ...(record.watched?.sources ?? []).map(([path]) => path)];
   const pythons = [...observed.environments.values()].flat();
@@ -73,11 +73,11 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
 
 /** Of the latest start. @param rows - the positions of the calls that the report has */
 export async function requestsOf(
-  known: KnownRun,
+  storedRun: StoredRun,
   rows: readonly number[],
 ): Promise<ResultsPage["requests"]> {
-  const options = await earlierOptions(known.paths);
-  const own = orElse(() => storedRequests(known), undefined);
+  const options = await earlierOptions(storedRun.paths);
+  const own = orElse(() => storedRequests(storedRun), undefined);
   const ofRows = (values: readonly number[] | undefined, unit = 1) =>
     values && rows.map((row) => (values[row] ?? 0) / unit);
   const { timeLimitMs, memPerWorker, walltime } = options;

@@ -10,10 +10,10 @@ import {
   findRun,
   folderOf,
   holdsSeveral,
-  type KnownRun,
   openTable,
   RunState,
   type RunTarget,
+  type StoredRun,
   statOf,
   type WhichRun,
 } from "@acme/runs";
@@ -55,17 +55,17 @@ export async function writeReport(
   checkOptions(["name", "file"], options);
   const { name, file } = options;
   if (file !== undefined) expectKind(["the file of writeReport()", file], "text", '"run.html"');
-  const known = await findRun(folderOf(target), { name });
-  return writeReportOf(known, { path: file === undefined ? undefined : resolve(file) });
+  const storedRun = await findRun(folderOf(target), { name });
+  return writeReportOf(storedRun, { path: file === undefined ? undefined : resolve(file) });
 }
 
 /** @param how - `end`: that of a detached run, which its folder does not record yet */
 export async function writeReportOf(
-  known: KnownRun,
-  { path = known.paths.report, end }: { path?: string | undefined; end?: RunEnd },
+  storedRun: StoredRun,
+  { path = storedRun.paths.report, end }: { path?: string | undefined; end?: RunEnd },
 ): Promise<string> {
   await refuseOtherFile(path);
-  const page = await pageOf(known, end);
+  const page = await pageOf(storedRun, end);
   const template = require.resolve("@acme/dashboard/page/results.html");
   // A log or the last words of a coordinator may quote the dashboard's link.
   const data = pageJson(page).replace(/([?&]token=)[\w.~%-]+/g, "$1…");
@@ -92,10 +92,10 @@ async function refuseOtherFile(path: string): Promise<void> {
   throw new ReportError(path, "the file exists and is not a report; delete it or name another");
 }
 
-async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<ResultsPage> {
-  const { folder } = known.paths;
-  const { name } = known.run;
-  const state = await RunState.load(known);
+async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<ResultsPage> {
+  const { folder } = storedRun.paths;
+  const { name } = storedRun.run;
+  const state = await RunState.load(storedRun);
   const calls = await state.calls();
   const run = await describeCalls(state, calls);
   const opened = await openTable(state, calls);
@@ -132,8 +132,8 @@ async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<Results
     outputs: await readOutputs(state, withLogs),
     previews: arrays.previews,
     failures: describeCauses(table, causes),
-    requests: await requestsOf(known, rows),
-    origin: await originOf(known),
+    requests: await requestsOf(storedRun, rows),
+    origin: await originOf(storedRun),
     runWords: [folder, ...nameWords].map(shellQuote).join(" "),
   };
 }

@@ -7,9 +7,9 @@ import { ArgumentError } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import {
   findRun,
-  type KnownRun,
   NoRunError,
   RunState,
+  type StoredRun,
   type WhichRun,
   workingFolder,
 } from "@acme/runs";
@@ -25,7 +25,7 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { adviseReader } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import { shownArgumentsOf, shownArgumentsText } from "../report/shown-arguments.js";
-import { type RestoredRun, restoreRun } from "../rerun/restore-run.js";
+import { type RestoredMap, restoreRun } from "../rerun/restore-run.js";
 import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
 import { otherAuthorOf } from "../status/run-author.js";
@@ -60,17 +60,17 @@ export async function debugCall(
   id: number,
   options: DebugOptions,
 ): Promise<DebugOutcome> {
-  const known = await findRun(folder, { name: options.name });
-  const position = positionOfCall(known, id);
-  refuseRun(known);
+  const storedRun = await findRun(folder, { name: options.name });
+  const position = positionOfCall(storedRun, id);
+  refuseRun(storedRun);
   const { tell } = options;
   tell(
     `WARNING: call ${id} runs again and may overwrite its own output files; no result is stored`,
   );
-  const run = await restoreHere(known, tell);
+  const run = await restoreHere(storedRun, tell);
   const row = run.inputs.row(position);
-  const attempt = await lastAttempt(known, position);
-  tell(`call ${id}: ${known.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
+  const attempt = await lastAttempt(storedRun, position);
+  tell(`call ${id}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
   for (const note of await differences(run)) tell(note);
   const fn = await attached(run, options).catch((error: unknown) => {
     throw adviseReader(error, "shell");
@@ -80,11 +80,11 @@ export async function debugCall(
     output: "memory",
     resultShape: undefined,
     resultDtype: undefined,
-    seed: known.run.seed ?? 0,
+    seed: storedRun.run.seed ?? 0,
     ranks: commandSpec(run.fn)?.ranks ?? run.options.ranks,
   } as const;
-  const plan = { fn, inputs: run.inputs, options: ofTask, isHere: true };
-  const { task, shared, limitsOf } = await taskOfMap(plan, undefined);
+  const definition = { fn, inputs: run.inputs, options: ofTask, isHere: true };
+  const { task, shared, limitsOf } = await taskOfMap(definition, undefined);
   try {
     const sent = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
     const [value] = (await task(sent, ...(shared as never[]))).values;
@@ -94,9 +94,9 @@ export async function debugCall(
   }
 }
 
-function refuseRun(known: KnownRun): void {
-  const { run, paths } = known;
-  const owner = otherAuthorOf(known);
+function refuseRun(storedRun: StoredRun): void {
+  const { run, paths } = storedRun;
+  const owner = otherAuthorOf(storedRun);
   if (owner !== undefined) {
     const why =
       "debugging a call would execute their code with your permissions. If you trust them, copy " +
@@ -112,7 +112,7 @@ function refuseRun(known: KnownRun): void {
 }
 
 /** The folder and the variables come first, since modules may read them when they are loaded. */
-async function restoreHere({ run, paths }: KnownRun, tell: DebugOptions["tell"]) {
+async function restoreHere({ run, paths }: StoredRun, tell: DebugOptions["tell"]) {
   const cwd = workingFolder(run.place, paths.folder);
   if (cwd !== process.cwd()) tell(`working in ${cwd}`);
   process.chdir(cwd);
@@ -122,14 +122,14 @@ async function restoreHere({ run, paths }: KnownRun, tell: DebugOptions["tell"])
 }
 
 /** A call may act on its attempt, and the last one is the one whose error the run shows. */
-async function lastAttempt(known: KnownRun, position: number): Promise<number> {
-  const state = await RunState.load(known, { streams: true });
+async function lastAttempt(storedRun: StoredRun, position: number): Promise<number> {
+  const state = await RunState.load(storedRun, { streams: true });
   const [call] = await state.callsAt([position]);
   return (call?.failure ?? call?.entry)?.attempt ?? 1;
 }
 
 /** Where the call is not what the user expects: the present code, in the surroundings of the run. */
-async function differences({ fn, options: { prologue = [], ranks } }: RestoredRun) {
+async function differences({ fn, options: { prologue = [], ranks } }: RestoredMap) {
   const lines = [prologue].flat().join("; ");
   const stored = `${fn.name || "the function"} runs as it was stored with the run`;
   const notes = [
@@ -147,7 +147,7 @@ async function isStoredCode(fn: AnyFunction): Promise<boolean> {
 }
 
 /** What makes the call with the terminal. */
-async function attached(run: RestoredRun, options: DebugOptions): Promise<AnyFunction> {
+async function attached(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
   const { tell, handOverTerminal } = options;
   const [facts, program] = [pythonFacts(run.fn), commandSpec(run.fn)];
   if (options.inspect && (facts ?? program) !== undefined) {

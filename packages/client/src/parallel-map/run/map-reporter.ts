@@ -5,19 +5,19 @@ import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
 import type { RunPaths } from "@acme/runs";
 import type { Session } from "../../shell/session.js";
-import type { RunCalls } from "../dispatch/run-calls.js";
+import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { reportCommand } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import { messageLimits } from "../report/limits.js";
-import type { RunningReport } from "../report/run-report.js";
+import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
 
 /** What there is to know of a run. */
 interface ToldRun {
   readonly name: string;
-  readonly report: RunningReport;
-  readonly calls: Pick<RunCalls, "mapId" | "argumentsOf">;
+  readonly report: MapReportBuilder;
+  readonly calls: Pick<CallDispatcher, "mapId" | "argumentsOf">;
   /** Where its results are; undefined: only in the program. */
   readonly folder:
     | {
@@ -130,7 +130,7 @@ function mapStatus(id: string, startedMs: number, run: ToldRun): Omit<MapStatus,
   };
 }
 
-function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
+function stateOf({ status, failed }: MapReportBuilder): MapStatus["state"] {
   if (status === "complete") return failed > 0 ? "failed" : "done";
   return status === "waiting" ? "running" : status;
 }

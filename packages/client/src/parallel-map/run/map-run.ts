@@ -1,5 +1,5 @@
 // One run of a map, from the check of its options to the end: folder, cluster, calls, container, in
-// that order, and the way back when one of them fails. The calls themselves are in run-calls.ts;
+// that order, and the way back when one of them fails. The calls themselves are in call-dispatcher.ts;
 // whoever asked for the run takes outcomes as they come.
 
 import { displayAs } from "@acme/cluster";
@@ -11,11 +11,11 @@ import { InterruptedError } from "../../errors.js";
 import { packerOf } from "../../graph/packers.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
+import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
 import { startAhead, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
-import { RunCalls } from "../dispatch/run-calls.js";
 import { namingFullDisk } from "../errors/disk-full.js";
 import { ClosedRunError } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
@@ -23,7 +23,7 @@ import { clusterNotes, clusterWish } from "../options/cluster-options.js";
 import {
   type CallResult,
   leavesFiles,
-  type MapPlan,
+  type MapDefinition,
   mapRules,
   type Output,
   storageRules,
@@ -41,18 +41,19 @@ import { mapError } from "../report/failure-text.js";
 import { refuseTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
-import { type MapReport, RunningReport } from "../report/run-report.js";
+import { type MapReport, MapReportBuilder } from "../report/run-report.js";
 import { inWordsOfMap } from "../report/value-path.js";
 import { batchHabitWarnings } from "../rerun/batch-habits.js";
 import { refuseMissingNeeds } from "../rerun/call-files.js";
 import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
 import { runsAsStored } from "../rerun/stored-code.js";
 import { planOnly } from "../session/plan-run.js";
-import { RunFolder } from "../session/run-folder.js";
+import { RunSession } from "../session/run-session.js";
 import { hashHere, hashOnWorkers } from "../session/session-files.js";
 import { countEnded } from "../status/describe-run.js";
 import { handleInterrupts } from "./interrupts.js";
 import { MapReporter } from "./map-reporter.js";
+import { OutcomeQueue } from "./outcome-queue.js";
 
 /** Where the calls are made. */
 interface Place {
@@ -82,42 +83,38 @@ type Unfinished = { readonly error: unknown } | undefined;
 export class MapRun<R, O extends Output = "files">
   implements AsyncIterableIterator<CallResult<R, O>, undefined>
 {
-  #plan: MapPlan;
+  #definition: MapDefinition;
   readonly #name: string;
   #rules: MapRules;
   readonly #storage: ReturnType<typeof storageRules>;
-  readonly #report: RunningReport;
+  readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
-  readonly #outcomes = this.#oneByOne();
-  /** Batches of outcomes that nobody has taken yet; their length is bounded by the core. */
-  #untaken: (readonly CallResult<R, O>[])[] = [];
-  /** Nothing follows them, but for an error, which is thrown once. */
-  #ended: { readonly error?: unknown } | undefined;
-  #wake = () => {};
+  readonly #queue = new OutcomeQueue<CallResult<R, O>>();
+  readonly #outcomes = this.#queue.read(() => this.#calls?.taken());
   readonly #left = new AbortController();
   readonly #interrupt = new AbortController();
   #driving: Promise<void> | undefined;
-  #folder: RunFolder | undefined;
-  #calls: RunCalls | undefined;
+  #session: RunSession | undefined;
+  #calls: CallDispatcher | undefined;
   /** Local workers that have been started early, until the calls take them. */
   #ahead: ReturnType<typeof startAhead> | undefined;
 
   /** @internal @throws ArgumentError for options that make no sense, and programs that could not be called */
-  constructor(plan: MapPlan) {
-    const { fn, inputs, options, isHere } = plan;
+  constructor(definition: MapDefinition) {
+    const { fn, inputs, options, isHere } = definition;
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
-    this.#plan = plan;
+    this.#definition = definition;
     this.#name = fn.name || "anonymous";
     try {
       this.#storage = storageRules(options);
-      checkCallsPerProcess(plan);
+      checkCallsPerProcess(definition);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
       if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
       throw adviseReader(error, options.advice);
     }
-    this.#report = new RunningReport(inputs.count);
+    this.#report = new MapReportBuilder(inputs.count);
     this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
       verbose: options.verbose,
@@ -132,7 +129,7 @@ export class MapRun<R, O extends Output = "files">
 
   /** Path of the HDF5 container; undefined before it exists, and with `output: "memory"`. */
   get resultsContainer(): string | undefined {
-    return this.#folder?.container.path;
+    return this.#session?.container.path;
   }
 
   /** @internal Of its cluster, once that has started. */
@@ -148,8 +145,8 @@ export class MapRun<R, O extends Output = "files">
    */
   next(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
     this.#driving ??= this.#drive().then(
-      () => this.#end({}),
-      (error: unknown) => this.#end({ error }),
+      () => this.#queue.end({}),
+      (error: unknown) => this.#queue.end({ error }),
     );
     return this.#outcomes.next();
   }
@@ -159,28 +156,8 @@ export class MapRun<R, O extends Output = "files">
     this.#left.abort(new ClosedRunError());
     await this.#driving;
     this.#driving ??= Promise.resolve();
-    this.#end({});
+    this.#queue.end({});
     return { done: true, value: undefined };
-  }
-
-  #end(how: { readonly error?: unknown }): void {
-    this.#ended = how;
-    this.#wake();
-  }
-
-  async *#oneByOne(): AsyncGenerator<CallResult<R, O>, undefined> {
-    for (;;) {
-      for (const outcome of this.#untaken.splice(0).flat()) {
-        this.#calls?.taken();
-        yield outcome;
-      }
-      if (this.#untaken.length > 0) continue;
-      if (this.#ended !== undefined) break;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
-    if ("error" in this.#ended) throw this.#ended.error;
   }
 
   /** Cancels the unfinished calls at the end of an `await using` block. */
@@ -195,15 +172,15 @@ export class MapRun<R, O extends Output = "files">
 
   /** @internal Another run of the same calls, with the values that this one has captured. */
   again(): MapRun<R, O> {
-    return new MapRun(this.#plan);
+    return new MapRun(this.#definition);
   }
 
   /** @internal What `compute` gives, from what every call came to, in input order. */
   async conclusion(results: readonly unknown[]): Promise<unknown> {
-    const { output } = this.#plan.options;
+    const { output } = this.#definition.options;
     const { layout } = this.#storage;
     if (output === "none") return undefined;
-    if (this.#plan.options.resume?.plan) return [];
+    if (this.#definition.options.resume?.plan) return [];
     if (output === "packed") return this.resultsContainer;
     if (output === "single") return [this.resultsContainer];
     if (output !== "memory" || layout === null) return results;
@@ -212,27 +189,27 @@ export class MapRun<R, O extends Output = "files">
 
   /** @internal What an update would do. Nothing is computed or changed. */
   async planned(): Promise<UpdatePlan> {
-    const { signal = new AbortController().signal } = this.#plan.options;
+    const { signal = new AbortController().signal } = this.#definition.options;
     const withoutPython = await this.#choosePython();
     return (await this.#planOnly(withoutPython, this.#hashOnCluster(signal))).plan;
   }
 
   /** @throws why the calls of a Python function cannot be made, if there would be any */
   async #planOnly(withoutPython: Unfinished, hash: HashFiles): Promise<PlanReport> {
-    const report = await planOnly(this.#plan, hash);
-    const hasCalls = report.plan.kept < this.#plan.inputs.count;
+    const report = await planOnly(this.#definition, hash);
+    const hasCalls = report.plan.kept < this.#definition.inputs.count;
     if (withoutPython !== undefined && hasCalls) throw withoutPython.error;
     return report;
   }
 
   /** Makes all calls. @throws MapError, OutputExistsError, the reason of the signal that ended it, … */
   async #drive(): Promise<void> {
-    const { isHere, options } = this.#plan;
+    const { isHere, options } = this.#definition;
     const { signal, handleSignals } = options;
     signal?.throwIfAborted();
     const signals = [this.#left.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
     const stop = AbortSignal.any(signals);
-    this.#ahead = startAhead(this.#plan, stop);
+    this.#ahead = startAhead(this.#definition, stop);
     const computing = this.#compute(stop).finally(async () => (await this.#ahead)?.release());
     const interrupt = async (name: string) => {
       this.#printer.interrupted(name);
@@ -245,8 +222,8 @@ export class MapRun<R, O extends Output = "files">
       await computing;
     } catch (thrown) {
       // In this process, what a call throws is thrown as it is.
-      const named = isHere ? thrown : namingFullDisk(thrown, this.#folder?.paths.folder);
-      const error = adviseReader(inWordsOfMap(named, this.#plan), options.advice);
+      const named = isHere ? thrown : namingFullDisk(thrown, this.#session?.paths.folder);
+      const error = adviseReader(inWordsOfMap(named, this.#definition), options.advice);
       this.#printer.thrown(error);
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
@@ -259,7 +236,7 @@ export class MapRun<R, O extends Output = "files">
 
   async #compute(stop: AbortSignal): Promise<void> {
     const withoutPython = await this.#choosePython();
-    const { fn, inputs, options, isHere } = this.#plan;
+    const { fn, inputs, options, isHere } = this.#definition;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
     const hash = isHere ? hashHere : this.#hashOnCluster(stop);
@@ -269,23 +246,23 @@ export class MapRun<R, O extends Output = "files">
       return this.#report.end("complete");
     }
     if (leavesFiles(options.output ?? "files"))
-      this.#folder = await RunFolder.open(this.#plan, hash);
-    else refuseMissingNeeds(this.#plan);
+      this.#session = await RunSession.open(this.#definition, hash);
+    else refuseMissingNeeds(this.#definition);
     const calls = this.#newCalls();
     this.#calls = calls;
     try {
       this.#introduce(logfile);
-      const known = this.#folder?.found ?? 0;
+      const known = this.#session?.found ?? 0;
       if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
       if (withoutPython !== undefined) throw withoutPython.error;
-      if (runsAsStored(fn) && !this.#plan.coordinator)
+      if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.say(storedFunctionText(fn, options.advice));
       if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
     } catch (error) {
       if (this.#report.status === "waiting") this.#report.end("failed");
       // Nothing was sent: the next try is to find the place as this one did.
-      if (!calls.hasBegun) await this.#folder?.discard();
+      if (!calls.hasBegun) await this.#session?.discard();
       throw error;
     }
   }
@@ -296,13 +273,14 @@ export class MapRun<R, O extends Output = "files">
    * @returns why they cannot be, which matters only if there are any left to make
    */
   async #choosePython(): Promise<Unfinished> {
+    const { fn, options, coordinator } = this.#definition;
     // A coordinator has the interpreter of the submission, and the files may have been edited since.
-    if (pythonFacts(this.#plan.fn) === undefined || this.#plan.coordinator) return undefined;
+    if (pythonFacts(fn) === undefined || coordinator) return undefined;
     try {
-      const python = await interpreterOf(this.#plan);
+      const python = await interpreterOf(this.#definition);
       // Each call is a task of Dask's.
       if (python === undefined) this.#rules = { ...this.#rules, alone: true };
-      else this.#plan = { ...this.#plan, options: { ...this.#plan.options, python } };
+      else this.#definition = { ...this.#definition, options: { ...options, python } };
       return undefined;
     } catch (error) {
       return { error };
@@ -311,7 +289,7 @@ export class MapRun<R, O extends Output = "files">
 
   /** Before the calls are known, so on a cluster of its own unless the map has been given one. */
   #hashOnCluster(signal: AbortSignal): HashFiles {
-    const { options } = this.#plan;
+    const { options } = this.#definition;
     return (paths) => {
       this.#printer.say(
         `large files have new timestamps: workers are comparing the content of ${paths.length}`,
@@ -322,51 +300,48 @@ export class MapRun<R, O extends Output = "files">
     };
   }
 
-  #newCalls(): RunCalls {
-    return new RunCalls({
-      plan: this.#plan,
+  #newCalls(): CallDispatcher {
+    return new CallDispatcher({
+      definition: this.#definition,
       rules: this.#rules,
       report: this.#report,
       printer: this.#printer,
-      folder: this.#folder,
+      folder: this.#session,
       // Where results become one array, they come as parts of it.
-      isPickled: pythonFacts(this.#plan.fn) !== undefined && this.#storage.layout === null,
-      onResults: (results) => {
-        this.#untaken.push(results as readonly CallResult<R, O>[]);
-        this.#wake();
-      },
+      isPickled: pythonFacts(this.#definition.fn) !== undefined && this.#storage.layout === null,
+      onResults: (results) => this.#queue.push(results as readonly CallResult<R, O>[]),
     });
   }
 
   /** Says where the results and the log will be, and what is odd about those that are there. */
-  #introduce(logfile: MapPlan["options"]["logfile"]): void {
-    const { fn, inputs, options, onContainer } = this.#plan;
+  #introduce(logfile: MapDefinition["options"]["logfile"]): void {
+    const { fn, inputs, options, onContainer } = this.#definition;
     onContainer?.(this.resultsContainer);
-    const { folder, name = fileNameOf(fn) } = this.#folder?.paths ?? {};
+    const { folder, name = fileNameOf(fn) } = this.#session?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
-    const known = this.#folder?.found ?? 0;
+    const known = this.#session?.found ?? 0;
     this.#showWarnings();
-    const habits = this.#folder?.habits ?? batchHabitWarnings(this.#plan);
+    const habits = this.#session?.habits ?? batchHabitWarnings(this.#definition);
     for (const text of habits) this.#printer.warnOfResults(text);
-    for (const line of this.#folder?.planLines ?? []) this.#printer.say(line);
+    for (const line of this.#session?.planLines ?? []) this.#printer.say(line);
     if (inputs.isLazy && known > 0) {
       this.#printer.say(uncomparedText(known, options.advice), "WARNING");
     }
   }
 
   #showWarnings(): void {
-    for (const text of this.#folder?.takeWarnings() ?? []) this.#printer.say(text, "WARNING");
+    for (const text of this.#session?.takeWarnings() ?? []) this.#printer.say(text, "WARNING");
   }
 
   /** Every result is there from earlier sessions, or there are no calls: no cluster is needed. */
-  async #handOut(calls: RunCalls, known: number): Promise<void> {
-    if (this.#plan.inputs.count === 0) {
+  async #handOut(calls: CallDispatcher, known: number): Promise<void> {
+    if (this.#definition.inputs.count === 0) {
       this.#printer.say("there are no calls to make: an input list is empty");
       this.#report.end("complete");
       return this.#close("complete");
     }
-    await this.#folder?.accept();
+    await this.#session?.accept();
     this.#report.begin();
     this.#printer.say(allExistText(known));
     let unfinished: Unfinished;
@@ -379,17 +354,17 @@ export class MapRun<R, O extends Output = "files">
     this.#conclude(unfinished);
   }
 
-  async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
-    const { fn, inputs, options, estimateMemory, note, coordinator } = this.#plan;
+  async #onCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
+    const { fn, inputs, options, estimateMemory, note, coordinator } = this.#definition;
     if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
-    const known = this.#folder?.found ?? 0;
+    const known = this.#session?.found ?? 0;
     const estimated = estimate && this.#printer.estimated(estimate);
-    const [{ wish }] = jobGroups(this.#plan, this.#folder?.done, estimated);
+    const [{ wish }] = jobGroups(this.#definition, this.#session?.done, estimated);
     const { kept, batchSystem } = coordinator ?? wish;
     const local = coordinator ? batchSystem === undefined : options.local;
     const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
-    const own = { plan: this.#plan, started: await this.#ahead };
+    const own = { definition: this.#definition, started: await this.#ahead };
     this.#ahead = undefined;
     await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
@@ -397,7 +372,7 @@ export class MapRun<R, O extends Output = "files">
       // A cluster that stays may have work to come of which nobody knows yet.
       if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
       const notes = [
-        ...[...this.#storage.notes, ...(this.#folder?.notes ?? [])],
+        ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
         ...clusterNotes(options, handle, isOwn ? undefined : origin),
         ...commandNotes(fn, inputs.count),
       ];
@@ -408,9 +383,9 @@ export class MapRun<R, O extends Output = "files">
     });
   }
 
-  async #makeCalls(calls: RunCalls, place: Place, stop: AbortSignal): Promise<void> {
+  async #makeCalls(calls: CallDispatcher, place: Place, stop: AbortSignal): Promise<void> {
     const { client, leave, ...where } = place;
-    const folder = this.#folder;
+    const folder = this.#session;
     const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
     this.#report.begin();
     await folder?.begin(where, client);
@@ -441,7 +416,7 @@ export class MapRun<R, O extends Output = "files">
     const { failed, total } = this.#report;
     const complete = failed > 0 ? "failed" : "done";
     const goesOn = this.#calls?.hasGivenUp === true;
-    await this.#folder?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
+    await this.#session?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
   }
 
   /** For a `finally`, whose own error would hide the one that came first. */
@@ -455,36 +430,37 @@ export class MapRun<R, O extends Output = "files">
   #conclude(unfinished: Unfinished): void {
     const advice = this.#calls?.advice;
     if (advice !== undefined) this.#printer.say(advice);
-    if (this.#folder !== undefined) this.#printer.links(this.#folder);
+    if (this.#session !== undefined) this.#printer.links(this.#session);
     this.#showWarnings();
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.facts,
         name: this.#name,
         resultsContainer: this.resultsContainer,
-        failuresFile: this.#folder?.paths.failures,
+        failuresFile: this.#session?.paths.failures,
         howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
         howToDebug: (id: number, position: number) =>
-          howToDebug(id, this.#folder, this.#plan.options.advice, position),
+          howToDebug(id, this.#session, this.#definition.options.advice, position),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);
     }
     if (unfinished !== undefined) throw unfinished.error;
-    if (this.#folder !== undefined) this.#printer.results(this.#folder, this.#plan.options.advice);
+    if (this.#session !== undefined)
+      this.#printer.results(this.#session, this.#definition.options.advice);
   }
 
   /** @param withReport - nothing is printed later that would lead to the report */
   #howToGoOn(withReport = false): string {
-    if (this.#folder === undefined) return "";
-    const { paths, nameInFolder } = this.#folder;
-    const run = [paths.folder, this.#plan.options.advice, nameInFolder] as const;
+    if (this.#session === undefined) return "";
+    const { paths, nameInFolder } = this.#session;
+    const run = [paths.folder, this.#definition.options.advice, nameInFolder] as const;
     return howToGoOn(...run) + (withReport ? `\n${howToSee(...run)}` : "");
   }
 
   /** Calls may end while they are cancelled, so that only their folder knows them all. */
   async #tellWhatIsDone(): Promise<void> {
-    const { folder, name } = this.#folder?.paths ?? {};
+    const { folder, name } = this.#session?.paths ?? {};
     const ended = folder && name ? await countEnded(folder, name) : undefined;
     // A run that had not begun is gone again: there is nothing to go on with.
     this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());

@@ -12,7 +12,7 @@ import type { All } from "../../known-options.js";
 import { interpreterOf, jobInProcess } from "../dispatch/python-route.js";
 import { DryRunDeclinedError } from "../errors/map-errors.js";
 import { callArguments, zipInputs } from "../inputs/inputs.js";
-import type { CallResult, ComputeMapOptions, MapPlan } from "../options/compute-options.js";
+import type { CallResult, ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { messageLimits } from "../report/limits.js";
 import { MapRun } from "./map-run.js";
 
@@ -27,14 +27,14 @@ export interface DryRunReport {
 }
 
 /** @throws what the call throws; ArgumentError if there is none */
-export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
-  const { fn, inputs } = plan;
+export async function dryRun(definition: TriedMap): Promise<DryRunReport> {
+  const { fn, inputs } = definition;
   if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
   const index = Number.isFinite(inputs.count) ? randomInt(inputs.count) : 0;
   const args = callArguments(inputs, index) as never[];
   const rules = { name: fileNameOf(fn), seed: 0, outputDir: null, logs: null, isShown: false };
   const call = new CurrentCall(rules, { index, attempt: 1, timeLimitMs: undefined });
-  const python = await inPython(plan);
+  const python = await inPython(definition);
   await call.run(() => python?.prepare?.());
   const before = process.memoryUsage.rss();
   const startMs = performance.now();
@@ -44,13 +44,19 @@ export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
   return { index, seconds, memoryBytes: call.usage?.peakBytes ?? grown };
 }
 
-type TriedMap = Pick<MapPlan, "fn" | "inputs" | "options" | "cwd">;
+type TriedMap = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd">;
 
 /** Undefined for a function that is not Python's. */
 async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
-  const plan = { fn, inputs, cwd, options: { python, output: "none" }, isHere: true } as const;
-  const executable = await interpreterOf(plan);
-  return executable === undefined ? undefined : jobInProcess(plan, executable);
+  const definition = {
+    fn,
+    inputs,
+    cwd,
+    options: { python, output: "none" },
+    isHere: true,
+  } as const;
+  const executable = await interpreterOf(definition);
+  return executable === undefined ? undefined : jobInProcess(definition, executable);
 }
 
 /** `one call, number 3, took 0.20 s and 12 MB` */
@@ -101,10 +107,10 @@ type Measure = Omit<DryRunReport, "index">;
 
 /** @throws ArgumentError for inputs that come only when they are read; what a call throws */
 export async function estimateMap(
-  plan: TriedMap,
+  definition: TriedMap,
   { sample = 5, seconds = 30 }: EstimateOptions,
 ): Promise<MapEstimate> {
-  const { fn, inputs } = plan;
+  const { fn, inputs } = definition;
   if (!Number.isSafeInteger(sample) || sample < 1 || !(seconds > 0)) {
     throw new ArgumentError(
       "estimate() takes a whole number of calls of at least 1, and seconds above 0",
@@ -113,7 +119,7 @@ export async function estimateMap(
   if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");
   const sampled = spread(inputs.count, Math.min(sample, inputs.count));
   const rows = sampled.map((index) => callArguments(inputs, index));
-  const called = (await inPython(plan)) ?? { fn };
+  const called = (await inPython(definition)) ?? { fn };
   const cluster = await LocalCluster.start({
     nWorkers: 1,
     threadsPerWorker: 1,

@@ -6,15 +6,15 @@ import {
   acceptPlan,
   dropObjects,
   Journal,
-  type KnownRun,
   mergeObservations,
   onlyInContainer,
   type StoredResult,
+  type StoredRun,
   secureResults,
 } from "@acme/runs";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
-import type { OpenRun } from "./open-run.js";
+import type { OwnedRun } from "./open-run.js";
 import type { SessionFiles } from "./session-files.js";
 
 /** A container that is all that is left of some results, and so is kept until they are there again. */
@@ -24,7 +24,7 @@ export interface KeptContainer {
   readonly ids: readonly number[];
 }
 
-export interface AcceptedRun {
+export interface AcceptedPlan {
   readonly journal: Journal;
   /** The newest result of each call that has one, by its number. */
   readonly results: ReadonlyMap<number, StoredResult>;
@@ -36,10 +36,10 @@ export interface AcceptedRun {
  * @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system
  */
 export async function acceptRun(
-  run: OpenRun,
-  next: KnownRun,
+  run: OwnedRun,
+  next: StoredRun,
   files: SessionFiles,
-): Promise<AcceptedRun> {
+): Promise<AcceptedPlan> {
   const { state, calls, planned, isInside } = run;
   const journal = await Journal.open(next.paths.journal, run.owner);
   try {
@@ -51,7 +51,7 @@ export async function acceptRun(
       const { code, inputs } = planned;
       await mergeObservations(next.paths, files.ownLines);
       const records = { code, inputs, sources: files.sources, files: files.record };
-      await acceptPlan({ before: state.known, next, ...records });
+      await acceptPlan({ before: state.storedRun, next, ...records });
       await storeRequests(next, planned.requests);
       if (planned.objectFiles !== undefined) await dropObjects(next.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.
@@ -70,10 +70,10 @@ async function keepContainer({
   state,
   calls,
   isInside,
-}: OpenRun): Promise<KeptContainer | undefined> {
+}: OwnedRun): Promise<KeptContainer | undefined> {
   const ids = isInside ? [] : await onlyInContainer(state, calls);
   if (ids.length === 0) return undefined;
-  const { container } = state.known.paths;
+  const { container } = state.storedRun.paths;
   const path = container.replace(/\.h5$/, `.before-${state.journal.sessions + 1}.h5`);
   await rename(container, path);
   return { path, ids };

@@ -11,7 +11,7 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { range } from "../inputs/ranges.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 interface Made {
   readonly count: number;
@@ -21,14 +21,14 @@ interface Made {
   readonly skip?: number;
 }
 
-async function runOf({ count, shape, dtype = "float64", make, skip }: Made): Promise<RunFolder> {
+async function runOf({ count, shape, dtype = "float64", make, skip }: Made): Promise<RunSession> {
   const outputDir = temporaryFolder();
   const inputs = zipInputs(make as never, [range(count)]);
   const attributes = { note: "ü", weights: [0.5, 2] };
   const fn = Object.defineProperty(make, "name", { value: "f" });
   // What is read back here was never told to the disk.
   const how = { outputDir, fsync: false, resultShape: shape, resultDtype: dtype, attributes };
-  const files = await RunFolder.open({ fn, inputs, options: how });
+  const files = await RunSession.open({ fn, inputs, options: how });
   for (const i of range(count).filter((i) => i !== skip)) {
     const written = await storeResult(files.job, i, make(i));
     files.finished(i, written);
@@ -115,7 +115,7 @@ test("what has no container has nothing to put together", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const inputs = zipInputs(((x: number) => x) as never, [[1]]);
   const options = { outputDir, output: "serialized" } as const;
-  const files = await RunFolder.open({ fn: function f() {}, inputs, options });
+  const files = await RunSession.open({ fn: function f() {}, inputs, options });
   await files.close("cancelled", 1);
   await expect(consolidate(outputDir)).rejects.toThrow("its results are serialized");
   await expect(consolidate({ resultsContainer: undefined })).rejects.toThrow("no files yet");

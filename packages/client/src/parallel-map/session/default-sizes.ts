@@ -4,19 +4,19 @@ import type { RunState } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { defaultSizesNote, earlierOptions } from "../options/earlier-options.js";
 import { storedRequests } from "../rerun/stored-requests.js";
-import type { MapOnDisk, PlannedRun } from "./plan-run.js";
+import type { MapOnDisk, ProposedPlan } from "./plan-run.js";
 
 /** None for a coordinator, which has no plan of its own, and none if no call is left. */
 export async function defaultSizeNotes(
   { inputs, options }: MapOnDisk,
-  { known }: RunState,
-  planned: Pick<PlannedRun, "compared"> | undefined,
+  { storedRun }: RunState,
+  planned: Pick<ProposedPlan, "compared"> | undefined,
 ): Promise<string[]> {
   if (planned === undefined || planned.compared.plan.pending.length === 0) return [];
   const note = defaultSizesNote(
     {
-      options: await earlierOptions(known.paths),
-      requests: orElse(() => storedRequests(known), undefined),
+      options: await earlierOptions(storedRun.paths),
+      requests: orElse(() => storedRequests(storedRun), undefined),
     },
     { options, requests: inputs.requests },
   );

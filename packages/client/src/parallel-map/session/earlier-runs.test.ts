@@ -13,7 +13,7 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { restoreRun } from "../rerun/restore-run.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 /** By path, deflated; three functions in one folder, one with a call that failed. */
 const recorded = JSON.parse(
@@ -32,7 +32,7 @@ beforeEach(() => {
 
 async function goOn(name: string) {
   const { fn, inputs, options } = await restoreRun(folder, { name });
-  return RunFolder.open({ fn, inputs, options });
+  return RunSession.open({ fn, inputs, options });
 }
 
 test("runs of earlier versions are told of", async () => {
@@ -104,7 +104,7 @@ test("a command that was packed as a function of another installation goes on", 
   const outputDir = temporaryFolder();
   const echo = () => command("echo", ["{0}"]);
   const inputs = zipInputs(echo(), [["a", "b"]]);
-  const first = await RunFolder.open({ fn: echo(), inputs, options: { outputDir } });
+  const first = await RunSession.open({ fn: echo(), inputs, options: { outputDir } });
   first.finished(0, await storeResult(first.job, 0, "a"));
   await first.close("cancelled", 2);
   const gone = (text: string) => text.replace(/^file:.*/, "file:///gone/part-1.js");
@@ -115,7 +115,7 @@ test("a command that was packed as a function of another installation goes on", 
   for (const restores of [true, false]) {
     writeFileSync(first.paths.run, JSON.stringify({ ...run, code: [{ sha256, since: "" }] }));
     const fn = restores ? (await restoreRun(outputDir, {})).fn : echo();
-    const next = await RunFolder.open({ fn, inputs, options: { outputDir } });
+    const next = await RunSession.open({ fn, inputs, options: { outputDir } });
     expect([next.found, next.origin.codeHash]).toEqual([1, sha256]);
     expect(await (fn as (word: string) => unknown)("b")).toBe("b");
     await next.close("cancelled", 2);

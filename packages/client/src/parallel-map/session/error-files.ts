@@ -3,7 +3,7 @@
 
 import { mkdir } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
-import type { FailedEntry, KnownRun, Ownership, RunPaths } from "@acme/runs";
+import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
 import { removeFile } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -21,7 +21,7 @@ export class ErrorFiles {
   readonly #there = new Set<number>();
   #work: Promise<void> = Promise.resolve();
 
-  constructor({ paths, rules }: KnownRun, names: readonly string[], owner: Ownership) {
+  constructor({ paths, rules }: StoredRun, names: readonly string[], owner: Ownership) {
     this.#owner = owner;
     this.#paths = paths;
     this.#limit = (rules.kind === "packed" ? packLimits : recordLimits).errorFiles;

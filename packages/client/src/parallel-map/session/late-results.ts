@@ -3,7 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { callLimits } from "@acme/calls";
-import { type KnownRun, RunState, type WrittenResult } from "@acme/runs";
+import { RunState, type StoredRun, type WrittenResult } from "@acme/runs";
 
 type Done = ReadonlyMap<number, unknown>;
 type OnResult = (index: number, result: WrittenResult) => void;
@@ -14,7 +14,7 @@ type OnResult = (index: number, result: WrittenResult) => void;
  * @param done - the calls that have a result; `onResult` adds to it
  */
 export async function collectLateResults(
-  known: KnownRun,
+  storedRun: StoredRun,
   done: Done,
   onResult: OnResult,
 ): Promise<void> {
@@ -22,10 +22,11 @@ export async function collectLateResults(
   do {
     await sleep(callLimits.cancelledMs);
     before = done.size;
-    const state = await RunState.load(known);
+    const state = await RunState.load(storedRun);
     const late = state.positionsWithFiles().filter((at) => !done.has(at));
     for (const { at, result } of await state.callsAt(late, { trustsUnsynced: true })) {
-      if (result && result.place !== "container") onResult(at as number, result.written);
+      const isLate = result?.folder === storedRun.paths.written && result.place !== "container";
+      if (isLate) onResult(at as number, result.written);
     }
   } while (done.size > before);
 }

@@ -11,15 +11,15 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const square = (x: number): number => x * x;
 
 const completed = `result = h5py.File(paths[0], "r")["completed"][()].tolist()`;
 
-async function begun(outputDir: string): Promise<RunFolder> {
+async function begun(outputDir: string): Promise<RunSession> {
   const inputs = zipInputs(square as never, [[0, 1, 2, 3]]);
-  const files = await RunFolder.open({ fn: square, inputs, options: { outputDir } });
+  const files = await RunSession.open({ fn: square, inputs, options: { outputDir } });
   await files.begin({ scheduler: "tls://here:1" });
   return files;
 }
@@ -59,7 +59,7 @@ test("that of a run that came to its end stays as it is", async () => {
 });
 
 /** A run that was killed, and in which one file is none. */
-async function killed(outputDir: string): Promise<RunFolder> {
+async function killed(outputDir: string): Promise<RunSession> {
   const files = await begun(outputDir);
   await storeResult(files.job, 0, 0);
   writeFileSync(join(outputDir, "square_payload", "square_2.h5"), "half");

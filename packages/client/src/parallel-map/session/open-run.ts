@@ -11,7 +11,6 @@ import {
   earlierAttributes,
   isCopied,
   isInContainer,
-  type KnownRun,
   knownRun,
   NoRunError,
   type Ownership,
@@ -24,6 +23,7 @@ import {
   refuseLinks,
   removeTemporaries,
   type StoredResult,
+  type StoredRun,
   taskIdAt,
 } from "@acme/runs";
 import { cleanUp, cleanUpIfEmpty, entriesIn, existsNow } from "@acme/runtime/files";
@@ -36,22 +36,22 @@ import {
   newRun,
   nextRun,
   type PackedMap,
-  type PlannedRun,
+  type ProposedPlan,
   packMap,
   placeInFolder,
   planRun,
 } from "./plan-run.js";
 
 /** A run that this process owns. */
-export interface OpenRun {
+export interface OwnedRun {
   readonly owner: Ownership;
   /** The folder as it was found, and its calls with the removed ones. */
   readonly state: RunState;
   readonly calls: readonly CallState[];
   /** The run with its plan, accepted or about to be. */
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   /** Undefined for a coordinator. */
-  readonly planned: (PackedMap & Pick<PlannedRun, "compared">) | undefined;
+  readonly planned: (PackedMap & Pick<ProposedPlan, "compared">) | undefined;
   /** The results that count, by position. */
   readonly kept: ReadonlyMap<number, StoredResult>;
   /** Nothing of the run was there before. */
@@ -68,7 +68,7 @@ export interface OpenRun {
  * @throws OutputExistsError if there are results without records; RunInUseError, RunDetachedError,
  *   InputsChangedError, CodeChangedError, DeclaredFileError, FunctionShipError
  */
-export async function openRun(map: MapOnDisk): Promise<OpenRun> {
+export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   const packed = map.coordinator === undefined ? await packMap(map) : undefined;
   const { paths, isGuest } = await placeInFolder(map);
   refuseLinks(paths);
@@ -81,8 +81,10 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
     const before = await readRunFile(paths.run);
     const run = before ?? (packed && newRun(map, packed.inputs));
     if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
-    const known = await knownRun(run, map.folder, isGuest);
-    const opened = packed ? await withPlan(map, packed, known) : await withAcceptedPlan(map, known);
+    const storedRun = await knownRun(run, map.folder, isGuest);
+    const opened = packed
+      ? await withPlan(map, packed, storedRun)
+      : await withAcceptedPlan(map, storedRun);
     const sizeNotes = await defaultSizeNotes(map, opened.state, opened.planned);
     return { ...opened, owner, isNew: before === undefined, sizeNotes };
   } catch (error) {
@@ -92,17 +94,21 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
   }
 }
 
-type Opened = Omit<OpenRun, "owner" | "isNew" | "sizeNotes">;
+type SessionSetup = Omit<OwnedRun, "owner" | "isNew" | "sizeNotes">;
 
-async function withPlan(map: MapOnDisk, packed: PackedMap, known: KnownRun): Promise<Opened> {
-  let planned = await planRun(map, packed, known);
+async function withPlan(
+  map: MapOnDisk,
+  packed: PackedMap,
+  storedRun: StoredRun,
+): Promise<SessionSetup> {
+  let planned = await planRun(map, packed, storedRun);
   const { state, compared } = planned;
   if (compared.refusal !== undefined) throw compared.refusal;
-  const isComplete = (one: PlannedRun) =>
+  const isComplete = (one: ProposedPlan) =>
     !needsRevision(one) && one.compared.plan.pending.length === 0;
   const isSettled =
     isComplete(planned) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
-  if (!isSettled && copiesResults(map, known, planned.calls)) {
+  if (!isSettled && copiesResults(map, storedRun, planned.calls)) {
     // Nothing damaged is to be copied over a result that the container has.
     const calls = await allCalls(state, -1);
     planned = { ...planned, calls, compared: { ...compared, plan: compared.planFor(calls) } };
@@ -119,34 +125,34 @@ async function withPlan(map: MapOnDisk, packed: PackedMap, known: KnownRun): Pro
   }
   const { calls } = planned;
   const ofPlan = { ...packed, compared: planned.compared };
-  return { state, calls, known: next, planned: ofPlan, kept, isInside, isSettled };
+  return { state, calls, storedRun: next, planned: ofPlan, kept, isInside, isSettled };
 }
 
-async function withAcceptedPlan(map: MapOnDisk, known: KnownRun): Promise<Opened> {
-  const state = await RunState.load(known);
+async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<SessionSetup> {
+  const state = await RunState.load(storedRun);
   let calls = await allCalls(state, state.lastWriteMs);
-  if (copiesResults(map, known, calls)) calls = await allCalls(state, -1);
+  if (copiesResults(map, storedRun, calls)) calls = await allCalls(state, -1);
   const kept = new Map<number, StoredResult>();
   for (const { at, result } of calls) if (at !== undefined && result) kept.set(at, result);
   const isInside = kept.size === state.count && (await isAllInside(state));
-  return { state, calls, known, planned: undefined, kept, isInside, isSettled: false };
+  return { state, calls, storedRun, planned: undefined, kept, isInside, isSettled: false };
 }
 
 const isAllInside = async (state: RunState): Promise<boolean> =>
-  isInContainer(state.known.run) && (await state.held())?.isWhole === true;
+  isInContainer(state.storedRun.run) && (await state.held())?.isWhole === true;
 
 /** The files of the calls go once the container has everything. */
 export const cleansUp = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
   options.cleanupPayload === true || output === "single";
 
-function copiesResults(map: MapOnDisk, { run }: KnownRun, calls: readonly CallState[]): boolean {
+function copiesResults(map: MapOnDisk, { run }: StoredRun, calls: readonly CallState[]): boolean {
   const results = calls.flatMap(({ newest }) => newest?.written ?? []);
   const isLinked = map.options.container === "linked";
   return results.length > 0 && (cleansUp(map, run) || isCopied(run, results, isLinked));
 }
 
 async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<boolean> {
-  const { run, paths } = state.known;
+  const { run, paths } = state.storedRun;
   if (cleansUp(map, run) || !(await state.held())?.isWhole) return false;
   const earlier = await earlierAttributes(paths.attributes);
   const ofSession = ["started", "acme_version", "node_version"];
@@ -157,7 +163,7 @@ async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<bool
 
 /** Removes what there is of a run that could not begin, unless an earlier session did. */
 export async function discardRun(
-  { owner, known: { paths }, isNew }: OpenRun,
+  { owner, storedRun: { paths }, isNew }: OwnedRun,
   how: { readonly withContainer: boolean },
 ): Promise<void> {
   // The folder may hold another run by now.

@@ -11,7 +11,7 @@ import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { manyFilesText } from "../report/file-count.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const packed = { output: "packed" } as const;
 const ramp = (length: number) => Float64Array.from({ length }, (_, i) => i / 2);
@@ -42,12 +42,12 @@ const packBytes = (folder: string): number =>
   packsIn(folder).reduce((sum, path) => sum + statSync(path).size, 0);
 
 /** A session of a run with so many calls, which has begun. */
-async function begin(outputDir: string, calls: number): Promise<RunFolder> {
+async function begin(outputDir: string, calls: number): Promise<RunSession> {
   const fn = function f(x: never, y: never) {
     return [x, y];
   };
   const inputs = zipInputs(fn, [Array.from({ length: calls }, (_, i) => i)]);
-  const folder = await RunFolder.open({ fn, inputs, options: { ...packed, outputDir } });
+  const folder = await RunSession.open({ fn, inputs, options: { ...packed, outputDir } });
   await folder.begin({ scheduler: "" });
   return folder;
 }
@@ -90,8 +90,8 @@ test("a pack that is cut anywhere gives whole results only, and is not appended 
   const { folder } = await runHere([10, 11, 12], packed);
   const [pack] = packsIn(folder) as [string];
   const whole = readFileSync(pack);
-  const known = await findRun(folder, {});
-  for (const path of [known.paths.container, known.paths.journal]) rmSync(path);
+  const storedRun = await findRun(folder, {});
+  for (const path of [storedRun.paths.container, storedRun.paths.journal]) rmSync(path);
   const second = whole.indexOf("ACMP", 1);
   const third = whole.indexOf("ACMP", second + 1);
   for (
@@ -100,7 +100,7 @@ test("a pack that is cut anywhere gives whole results only, and is not appended 
     length += length < second + 40 || length > third - 9 ? 1 : 7
   ) {
     writeFileSync(pack, whole.subarray(0, length));
-    const calls = await (await RunState.load(known)).calls();
+    const calls = await (await RunState.load(storedRun)).calls();
     expect(calls.map(({ result }) => result !== undefined)).toEqual([
       true,
       length === third,
@@ -208,7 +208,7 @@ test("a packed run has a schema of its own, and cannot be mixed with files or li
 test("a map warns if it may create more than 50,000 files", async () => {
   const inputs = zipInputs(Math.sqrt, [Array.from({ length: 25_001 }, (_, i) => i)]);
   const options = { outputDir: temporaryFolder() };
-  const folder = await RunFolder.open({ fn: Math.sqrt, inputs, options });
+  const folder = await RunSession.open({ fn: Math.sqrt, inputs, options });
   expect(folder.takeWarnings()).toEqual([manyFilesText(25_001, "files", "program")]);
   await folder.discard();
   expect(manyFilesText(25_001, "single", "shell")).toMatch(/25001 files, or 50002 if .* --pack/);

@@ -7,9 +7,9 @@ import {
   encodeInputs,
   findRun,
   givenFolder,
-  type KnownRun,
   NoRunError,
   recordedName,
+  type StoredRun,
   taskIdAt,
 } from "@acme/runs";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
@@ -17,7 +17,7 @@ import { compareInputs } from "../rerun/compare-inputs.js";
 import { pickledFunction } from "../rerun/pickled-map.js";
 import { storedPickled } from "../rerun/stored-code.js";
 
-async function runIn(request: StoredRequest): Promise<KnownRun | undefined> {
+async function runIn(request: StoredRequest): Promise<StoredRun | undefined> {
   if (!request.outputDir) return undefined;
   const folder = givenFolder(request.outputDir);
   try {
@@ -32,8 +32,8 @@ async function runIn(request: StoredRequest): Promise<KnownRun | undefined> {
 export async function storedFunctionIn(
   request: StoredRequest,
 ): Promise<PickledFunction | undefined> {
-  const known = await runIn(request);
-  return known && storedPickled(known);
+  const storedRun = await runIn(request);
+  return storedRun && storedPickled(storedRun);
 }
 
 /** @internal The environment variables that workers give the calls of a map, by position. */
@@ -41,14 +41,14 @@ export async function variablesOfCalls(
   request: VariablesRequest,
 ): Promise<Record<string, string>[]> {
   const { map, count, outputDir } = request;
-  const known = await runIn(request);
-  let calls = known?.calls;
-  if (known !== undefined && map !== undefined) {
+  const storedRun = await runIn(request);
+  let calls = storedRun?.calls;
+  if (storedRun !== undefined && map !== undefined) {
     const inputs = labelledInputs(count, map.arguments);
     const asked = { fn: pickledFunction(map), inputs, options: {} };
-    calls = await compareInputs(asked, await encodeInputs(inputs), { known, move: undefined });
+    calls = await compareInputs(asked, await encodeInputs(inputs), { storedRun, move: undefined });
   }
-  const runSeed = known?.run.seed ?? request.seed;
+  const runSeed = storedRun?.run.seed ?? request.seed;
   return Array.from({ length: count }, (_, position) => {
     const taskId = calls === undefined ? position : taskIdAt(calls, position);
     return callEnvironment({

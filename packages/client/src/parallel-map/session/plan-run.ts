@@ -13,7 +13,6 @@ import {
   givenFolder,
   type HashFiles,
   isOlderRun,
-  type KnownRun,
   knownRun,
   mainRecords,
   migratedRun,
@@ -28,6 +27,7 @@ import {
   rulesAsBegun,
   runPaths,
   type StorageRules,
+  type StoredRun,
   schemaFor,
   storedRules,
 } from "@acme/runs";
@@ -37,8 +37,8 @@ import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { pickledOf, pythonFacts, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
-import { type MapPlan, storageRules } from "../options/compute-options.js";
-import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
+import { type MapDefinition, storageRules } from "../options/compute-options.js";
+import { type Comparison, type ComparisonInput, compareRun } from "../rerun/compare-run.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import type { MapInFolder } from "../rerun/run-files.js";
 import { storedCodeOf } from "../rerun/stored-code.js";
@@ -53,14 +53,14 @@ export interface MapOnDisk extends MapInFolder {
 }
 
 export interface PackedMap
-  extends Pick<RunAndMap, "code" | "inputs">,
-    Pick<MapPlan["inputs"], "requests"> {
+  extends Pick<ComparisonInput, "code" | "inputs">,
+    Pick<MapDefinition["inputs"], "requests"> {
   /** Of a function that Python has pickled: the files that hold it and its arguments. */
   readonly objectFiles: readonly string[] | undefined;
 }
 
 /** A plan, and what it was made from. */
-export interface PlannedRun {
+export interface ProposedPlan {
   readonly state: RunState;
   /** As the state has found them, also the removed ones. */
   readonly calls: readonly CallState[];
@@ -70,14 +70,14 @@ export interface PlannedRun {
 }
 
 export async function mapOnDisk(
-  plan: MapPlan,
+  definition: MapDefinition,
   hashElsewhere: HashFiles,
 ): Promise<Omit<MapOnDisk, "folder">> {
-  const { fn, options, cwd = process.cwd() } = plan;
+  const { fn, options, cwd = process.cwd() } = definition;
   const { outputDir } = options;
   const name =
     outputDir === undefined ? fileNameOf(fn) : await recordedName(fn, givenFolder(outputDir));
-  return { ...plan, rules: storageRules(options), cwd, name, hashElsewhere };
+  return { ...definition, rules: storageRules(options), cwd, name, hashElsewhere };
 }
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
@@ -87,7 +87,10 @@ export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
 }
 
 /** What an update would do. */
-export async function planOnly(asked: MapPlan, hashElsewhere: HashFiles): Promise<PlanReport> {
+export async function planOnly(
+  asked: MapDefinition,
+  hashElsewhere: HashFiles,
+): Promise<PlanReport> {
   // A map without a folder has nothing to compare with, like one whose folder is not there.
   const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
   const map = { ...(await mapOnDisk(asked, hashElsewhere)), folder };
@@ -139,11 +142,11 @@ export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
 export async function planRun(
   map: MapOnDisk,
   packed: PackedMap,
-  known: KnownRun,
-): Promise<PlannedRun> {
-  const state = await RunState.load(known);
+  storedRun: StoredRun,
+): Promise<ProposedPlan> {
+  const state = await RunState.load(storedRun);
   const calls = await allCalls(state, state.lastWriteMs);
-  const storage = otherStorage(map, known, calls);
+  const storage = otherStorage(map, storedRun, calls);
   const redoesAll = Object.keys(storage).length > 0;
   const { hashElsewhere } = map;
   const compared = await compareRun({ ...packed, map, state, calls, redoesAll, hashElsewhere });
@@ -152,15 +155,15 @@ export async function planRun(
 
 export async function allCalls(state: RunState, checksSinceMs: number): Promise<CallState[]> {
   // A new run has nothing to look for.
-  if (state.known.run.code.length === 0) return [];
-  const scrutiny = { checksSinceMs };
-  return [...(await state.calls(scrutiny)), ...(await state.removedCalls(scrutiny))];
+  if (state.storedRun.run.code.length === 0) return [];
+  const checks = { checksSinceMs };
+  return [...(await state.calls(checks)), ...(await state.removedCalls(checks))];
 }
 
 /** Results that were stored or made otherwise do not belong together. @throws InputsChangedError, ArgumentError */
 function otherStorage(
   { rules, options }: MapOnDisk,
-  { run, paths }: KnownRun,
+  { run, paths }: StoredRun,
   calls: readonly CallState[],
 ): Partial<RunFile> {
   const { resultShape, resultDtype, output = "files", seed = 0 } = run;
@@ -190,8 +193,8 @@ const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | un
   options.ignore === undefined ? run.ignore : [options.ignore].flat();
 
 /** Whether the plan needs a revision of its own. */
-export function needsRevision({ state, calls, compared }: PlannedRun): boolean {
-  const { run } = state.known;
+export function needsRevision({ state, calls, compared }: ProposedPlan): boolean {
+  const { run } = state.storedRun;
   if (run.code.length === 0) return false;
   // In an older folder a file may have the name of a pending call.
   const hasCalls = compared.plan.pending.length > 0;
@@ -205,11 +208,11 @@ export function needsRevision({ state, calls, compared }: PlannedRun): boolean {
 export function nextRun(
   map: MapOnDisk,
   packed: PackedMap,
-  planned: PlannedRun,
+  planned: ProposedPlan,
   staysInside: boolean,
-): KnownRun {
+): StoredRun {
   const { state, compared, storage } = planned;
-  const { run: before, paths, calls: callsBefore } = state.known;
+  const { run: before, paths, calls: callsBefore } = state.storedRun;
   const { tidied, ...migrated } = migratedRun(before);
   const isRevised = needsRevision(planned);
   const revision = (before.revision ?? 0) + Number(isRevised);

@@ -9,13 +9,13 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const double = (x: number) => ({ value: 2 * x });
 
 async function open(outputDir: string, values: number[], options: ComputeMapOptions = {}) {
   const inputs = zipInputs(double, [values]);
-  const folder = await RunFolder.open({ fn: double, inputs, options: { ...options, outputDir } });
+  const folder = await RunSession.open({ fn: double, inputs, options: { ...options, outputDir } });
   const job = { fn: double, calls: inputs.layout, ...folder.job };
   const rows = values.map((value, at) => [at, value] as const);
   const compute = () =>

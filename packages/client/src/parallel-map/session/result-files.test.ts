@@ -18,7 +18,7 @@ import { each, shared } from "../inputs/markers.js";
 import { range } from "../inputs/ranges.js";
 import { type ComputeMapOptions, storageRules } from "../options/compute-options.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 type Skip = (i: number) => boolean;
 
@@ -28,10 +28,10 @@ async function runHere(
   count: number,
   options: ComputeMapOptions = {},
   skip: Skip = () => false,
-): Promise<RunFolder> {
+): Promise<RunSession> {
   const outputDir = join(temporaryFolder(), "out");
   const inputs = zipInputs(f, [range(count)]);
-  const files = await RunFolder.open({ fn: f, inputs, options: { ...options, outputDir } });
+  const files = await RunSession.open({ fn: f, inputs, options: { ...options, outputDir } });
   for (const i of range(count).filter((i) => !skip(i))) {
     files.finished(i, await storeResult(files.job, i, f(inputs.row(i)[0] as number)));
   }
@@ -40,23 +40,23 @@ async function runHere(
 }
 
 /** The folder of a run whose calls the test makes itself. */
-async function begun(plan: Parameters<typeof RunFolder.open>[0]): Promise<RunFolder> {
-  const files = await RunFolder.open(plan);
-  onTestFinished(() => files.close("done", plan.inputs.count));
+async function begun(definition: Parameters<typeof RunSession.open>[0]): Promise<RunSession> {
+  const files = await RunSession.open(definition);
+  onTestFinished(() => files.close("done", definition.inputs.count));
   return files;
 }
 
-const pathsOf = (files: RunFolder): string[] =>
+const pathsOf = (files: RunSession): string[] =>
   files.container.results.map((result) => files.path(result as WrittenResult));
 
-const read = (context: TestContext, code: string, files: RunFolder) =>
+const read = (context: TestContext, code: string, files: RunSession) =>
   runH5py(context, `f = h5py.File(paths[0], "r")\n${code}`, files.container.path as string);
 
 /** The same container where nothing else is. */
-function alone(files: RunFolder): RunFolder {
+function alone(files: RunSession): RunSession {
   const container = join(temporaryFolder(), "mailed.h5");
   copyFileSync(files.container.path as string, container);
-  return { container: { path: container } } as RunFolder;
+  return { container: { path: container } } as RunSession;
 }
 
 test("the container holds what each call gave, also when it is sent alone", async (context) => {
@@ -372,7 +372,7 @@ test("the container tells what each call was given", async (context) => {
   ];
   const inputs = zipInputs(fn, [...all, Float32Array.of(1, 2, 3)]);
   const outputDir = temporaryFolder();
-  const files = await RunFolder.open({ fn, inputs, options: { outputDir } });
+  const files = await RunSession.open({ fn, inputs, options: { outputDir } });
   for (const i of [0, 2]) {
     const written = await storeResult(files.job, i, i);
     files.finished(i, written);

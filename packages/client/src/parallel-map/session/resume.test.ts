@@ -17,7 +17,7 @@ import { range } from "../inputs/ranges.js";
 import { restoreRun } from "../rerun/restore-run.js";
 import { storedCodeOf } from "../rerun/stored-code.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 type F = (x: number, y?: unknown) => unknown;
 
@@ -27,7 +27,7 @@ function double(x: number, _all?: unknown): unknown {
 
 async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1, 2, 3, 4]]) {
   const inputs = zipInputs(fn as never, args);
-  const files = await RunFolder.open({ fn, inputs, options: { outputDir } });
+  const files = await RunSession.open({ fn, inputs, options: { outputDir } });
   await files.accept();
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
@@ -39,7 +39,7 @@ async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1
   return { files, compute, end };
 }
 
-const missing = ({ done }: RunFolder) => range(5).filter((i) => !done.has(i));
+const missing = ({ done }: RunSession) => range(5).filter((i) => !done.has(i));
 
 test("a second session does what the first left", async () => {
   const outputDir = temporaryFolder();
@@ -65,7 +65,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
   const session = async (resultDtype: string | undefined, i: number) => {
     const inputs = zipInputs(double as never, [[0, 1]]);
     const options = { outputDir, resultShape: [null, 2], resultDtype };
-    const files = await RunFolder.open({ fn: double, inputs, options });
+    const files = await RunSession.open({ fn: double, inputs, options });
     try {
       await files.accept();
       files.finished(i, await storeResult(files.job, i, Float32Array.of(i, 1)));
@@ -151,7 +151,7 @@ test("another function is refused unless it is accepted, and results say who mad
   });
   const inputs = zipInputs(fixed as never, [[0, 1, 2, 3, 4]]);
   const options = { outputDir, resume: { acceptNewCode: true } };
-  const second = await RunFolder.open({ fn: fixed, inputs, options });
+  const second = await RunSession.open({ fn: fixed, inputs, options });
   expect(missing(second)).toEqual([1, 2, 3, 4]);
   const hashes = [second.done.get(0)?.codeHash, second.origin.codeHash];
   expect(new Set(hashes).size).toBe(2);
@@ -270,7 +270,7 @@ test("function and inputs come back from the folder", async () => {
   expect(fn(4 as never)).toEqual(Float64Array.of(4, 8));
   expect(inputs.row(3)).toEqual([3]);
   expect(inputs.shared).toEqual([new Map([["a", 1n]])]);
-  const files = await RunFolder.open({ fn, inputs, options });
+  const files = await RunSession.open({ fn, inputs, options });
   expect(missing(files)).toEqual([0, 1, 3, 4]);
   await files.close("done", 5);
 });
@@ -285,7 +285,7 @@ test("without flushing, what the journal does not vouch for is computed again", 
   const outputDir = temporaryFolder();
   const inputs = zipInputs(double as never, [[0, 1, 2]]);
   const options = { outputDir, fsync: false };
-  const files = await RunFolder.open({ fn: double, inputs, options });
+  const files = await RunSession.open({ fn: double, inputs, options });
   for (const i of [0, 1, 2]) {
     const written = await storeResult(files.job, i, double(i));
     if (i < 2) files.finished(i, written);
@@ -297,7 +297,7 @@ test("without flushing, what the journal does not vouch for is computed again", 
   writeFileSync(damaged, bytes);
   // It has a copy of the result.
   rmSync(join(outputDir, "double.h5"));
-  const again = await RunFolder.open({ fn: double, inputs, options });
+  const again = await RunSession.open({ fn: double, inputs, options });
   expect(missing(again)).toEqual([1, 2, 3, 4]);
   await again.close("cancelled", 3);
 });

@@ -6,28 +6,28 @@ import { isDeepStrictEqual } from "node:util";
 import {
   damagedFiles,
   damagedText,
-  type KnownRun,
   type Ownership,
   type RunFile,
   type RunWarning,
   rerunLimits,
+  type StoredRun,
   writeRunFile,
 } from "@acme/runs";
 import { isSameFile } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import { earlierOptions } from "../options/earlier-options.js";
 import { manyFilesText } from "../report/file-count.js";
-import type { OpenRun } from "./open-run.js";
+import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** Those of a run once its plan is accepted. */
-export async function warningsOfPlan(map: MapOnDisk, run: OpenRun): Promise<RunWarning[]> {
-  const { known, planned, state } = run;
-  const stored = Array.isArray(state.known.run.warnings) ? state.known.run.warnings : [];
+export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<RunWarning[]> {
+  const { storedRun, planned, state } = run;
+  const stored = Array.isArray(state.storedRun.run.warnings) ? state.storedRun.run.warnings : [];
   if (planned === undefined) return stored;
   const { warnings, keptRevisions } = planned.compared.plan;
   const { inputWarnings } = map.options;
-  const revision = known.run.revision ?? 0;
+  const revision = storedRun.run.revision ?? 0;
   // Results of a generator's calls are not in the plan.
   const isAboutKept = (one: RunWarning) =>
     map.inputs.isLazy || keptRevisions.has(one.revision as number);
@@ -47,11 +47,11 @@ export async function warningsOfPlan(map: MapOnDisk, run: OpenRun): Promise<RunW
   });
 }
 
-async function otherInterpreter(map: MapOnDisk, run: OpenRun): Promise<string | undefined> {
+async function otherInterpreter(map: MapOnDisk, run: OwnedRun): Promise<string | undefined> {
   const { python: now, advice } = map.options;
   const isMixed = run.kept.size > 0 && run.kept.size < map.inputs.count;
   if (typeof now !== "string" || !isMixed) return undefined;
-  const { python: before } = await earlierOptions(run.known.paths);
+  const { python: before } = await earlierOptions(run.storedRun.paths);
   if (typeof before !== "string" || isSameInterpreter(before, now)) return undefined;
   const option = spellingFor(advice)("python");
   return `earlier results were computed by the interpreter ${before}, and later ones by ${now}; ${option} chooses one`;
@@ -68,7 +68,7 @@ function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] 
 }
 
 /** What has become of files that were found damaged when the run was opened. */
-export function damageNotes({ calls }: OpenRun): string[] {
+export function damageNotes({ calls }: OwnedRun): string[] {
   const note = (isKept: boolean, what: string) => {
     const damaged = damagedFiles(calls.filter(({ newest }) => (newest !== undefined) === isKept));
     return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${what}`];
@@ -79,7 +79,7 @@ export function damageNotes({ calls }: OpenRun): string[] {
 /** That the calls which are left may exhaust a quota of files. */
 export function manyFilesNotes(
   { inputs, rules, options }: MapOnDisk,
-  { calls }: OpenRun,
+  { calls }: OwnedRun,
 ): string[] {
   const withFiles = calls.filter(({ newest }) => newest?.place === "payload").length;
   const text = manyFilesText(inputs.count - withFiles, rules.kind, options.advice);
@@ -87,14 +87,14 @@ export function manyFilesNotes(
 }
 
 /** `run.json` while a session goes on, in which it gets further warnings. */
-export class StoredRun {
+export class RunFileWriter {
   #run: RunFile;
   #warnings: RunWarning[];
   readonly #path: string;
   readonly #owner: Ownership;
   #writing: Promise<unknown> = Promise.resolve();
 
-  constructor({ run, paths }: KnownRun, warnings: RunWarning[], owner: Ownership) {
+  constructor({ run, paths }: StoredRun, warnings: RunWarning[], owner: Ownership) {
     this.#owner = owner;
     this.#run = run;
     this.#warnings = warnings;

@@ -21,7 +21,7 @@ import {
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import type { CallUsages } from "../report/call-usages.js";
-import { cleansUp, type OpenRun } from "./open-run.js";
+import { cleansUp, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** What a container is made from, besides the run. */
@@ -44,16 +44,16 @@ export class SessionContainer {
   isBegunHere = false;
   /** The files of the calls go once it has everything. */
   readonly replacesFiles: boolean;
-  readonly #run: OpenRun;
+  readonly #run: OwnedRun;
   readonly #done: Contents["done"];
   readonly #taken: Contents["taken"];
   #content: ContainerContent;
   #elementsKept = 0;
   #holdsNothing: (result: WrittenResult) => boolean = () => false;
 
-  constructor(map: MapOnDisk, run: OpenRun, contents: Contents) {
+  constructor(map: MapOnDisk, run: OwnedRun, contents: Contents) {
     const { attributes, usages, inputs } = contents;
-    const { paths, rules, calls } = run.known;
+    const { paths, rules, calls } = run.storedRun;
     const { layout, kind = "files" } = rules;
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const isLinked = map.options.container === "linked";
@@ -78,7 +78,7 @@ export class SessionContainer {
     this.#run = run;
     this.#done = contents.done;
     this.#taken = contents.taken;
-    this.replacesFiles = cleansUp(map, run.known.run);
+    this.replacesFiles = cleansUp(map, run.storedRun.run);
   }
 
   /** Undefined where there is none: with `"serialized"`. */
@@ -172,8 +172,10 @@ export class SessionContainer {
 }
 
 /** The calls whose file in the payload folder may not be their result, so that no link must lead to it. */
-function idsWithOtherFiles({ known, state, calls }: OpenRun): Set<number> {
-  const ids = new Set(known.calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined));
+function idsWithOtherFiles({ storedRun, state, calls }: OwnedRun): Set<number> {
+  const ids = new Set(
+    storedRun.calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined),
+  );
   for (const { id, newest } of calls) if (newest && newest.place !== "payload") ids.add(id);
   return ids;
 }

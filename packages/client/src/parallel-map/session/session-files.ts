@@ -29,7 +29,7 @@ import { shownPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
-import type { OpenRun } from "./open-run.js";
+import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** One after the other, in this process. */
@@ -51,7 +51,7 @@ export const hashOnWorkers =
     }
   };
 
-const storedSources = ({ paths }: OpenRun["known"], { watched }: FileRecord): Source[] =>
+const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord): Source[] =>
   (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
 
 export class SessionFiles {
@@ -59,7 +59,7 @@ export class SessionFiles {
   /** The user's modules as the calls run them. */
   readonly sources: readonly Source[];
   readonly #map: MapOnDisk;
-  readonly #run: OpenRun;
+  readonly #run: OwnedRun;
   /** Small files are hashed while the cluster starts. Gives the others. */
   readonly #hashedSmall: Promise<readonly string[]>;
   /** Undefined: no call has been sent. */
@@ -67,7 +67,7 @@ export class SessionFiles {
 
   private constructor(
     map: MapOnDisk,
-    run: OpenRun,
+    run: OwnedRun,
     record: FileRecord,
     sources: readonly Source[],
   ) {
@@ -81,16 +81,20 @@ export class SessionFiles {
   }
 
   /** Nothing is written before {@link save}. @throws NoRunError if a coordinator lacks a stored module */
-  static async of(map: MapOnDisk, run: OpenRun): Promise<SessionFiles> {
-    const { known, planned } = run;
+  static async of(map: MapOnDisk, run: OwnedRun): Promise<SessionFiles> {
+    const { storedRun, planned } = run;
     if (planned === undefined) {
-      const record = await FileRecord.read(known, map.cwd);
-      return new SessionFiles(map, run, record, storedSources(known, record));
+      const record = await FileRecord.read(storedRun, map.cwd);
+      return new SessionFiles(map, run, record, storedSources(storedRun, record));
     }
     const { record, files, codeFiles, plan, lookedMs } = planned.compared;
     const { survey, dependencies, facts } = files;
     const enter = (path: string) =>
-      record.table.accept(path, survey.present.get(path) as FileVersion, known.run.revision ?? 0);
+      record.table.accept(
+        path,
+        survey.present.get(path) as FileVersion,
+        storedRun.run.revision ?? 0,
+      );
     for (const path of plan.newVersions) enter(path);
     for (const path of codeFiles.scripts) {
       const latest = record.table.latest(path);
@@ -99,7 +103,7 @@ export class SessionFiles {
     }
     const modules = new Set([...codeFiles.modules, ...facts.observations.modulePaths()]);
     const sources = runsStoredModules(map)
-      ? storedSources(known, record)
+      ? storedSources(storedRun, record)
       : [...modules].flatMap((path) => readSource(path) ?? []);
     const isOnDask = pythonFacts(map.fn) !== undefined && typeof map.options.python !== "string";
     const ofProgram = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
@@ -119,14 +123,17 @@ export class SessionFiles {
   /** Undefined where calls are not watched: on Dask's workers, and in a run that an earlier version detached. */
   get rules(): WatchRules | undefined {
     const { fn, options, cwd } = this.#map;
-    const { known, calls } = this.#run;
+    const { storedRun, calls } = this.#run;
     const { watched } = this.record;
     if (watched === undefined) return undefined;
     return {
-      folder: known.paths.observed,
-      results: [known.paths.container, join(known.paths.payload, `${known.paths.name}_`)],
-      revision: known.run.revision ?? 0,
-      syncs: known.run.fsync,
+      folder: storedRun.paths.observed,
+      results: [
+        storedRun.paths.container,
+        join(storedRun.paths.payload, `${storedRun.paths.name}_`),
+      ],
+      revision: storedRun.run.revision ?? 0,
+      syncs: storedRun.run.fsync,
       replaces: calls.filter(({ newest }) => newest).length > this.#run.kept.size,
       cwd,
       lookedMs: watched.lookedMs,
@@ -140,18 +147,18 @@ export class SessionFiles {
 
   /** What the owner adds to the lines of workers when it accepts the plan. */
   get ownLines(): ObservedLine[] {
-    const { planned, known } = this.#run;
+    const { planned, storedRun } = this.#run;
     const { files, plan } = planned?.compared ?? {};
     // Nobody will say which of these have started.
     const unwatched = this.record.watched === undefined ? [...(plan?.outdated.values() ?? [])] : [];
-    const revision = known.run.revision ?? 0;
+    const revision = storedRun.run.revision ?? 0;
     const started = unwatched.flat().map((i) => ({ state: "started", i, revision }) as const);
     return [...(files?.unrecorded ?? []), ...started];
   }
 
   /** Writes the record, with the hashes of all small files. */
   async save(): Promise<void> {
-    const { run, paths } = this.#run.known;
+    const { run, paths } = this.#run.storedRun;
     await this.#hashedSmall;
     if (!isOlderRun(run) && this.#run.owner.check() === "held") await this.record.save(paths.files);
   }
@@ -179,12 +186,12 @@ export class SessionFiles {
     results: ReadonlyMap<number, ResultFacts>,
     { waits }: { readonly waits: boolean },
   ): Promise<readonly string[] | undefined> {
-    const { known } = this.#run;
+    const { storedRun } = this.#run;
     // A coordinator may find that its predecessors have made all calls.
     const hadCalls = this.#hashing !== undefined || this.#run.planned === undefined;
-    if (!hadCalls || isOlderRun(known.run)) return undefined;
+    if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#hashing;
-    const observations = await observationsOf(known, this.#map.cwd);
+    const observations = await observationsOf(storedRun, this.#map.cwd);
     const files = await this.#lookAgain(results, observations, undefined);
     const { survey, dependencies, facts, ofMap, unrecorded } = files;
     const read = new Set(
@@ -198,12 +205,12 @@ export class SessionFiles {
       if (found[0] !== pattern.path) this.record.products.set(pattern.path, found.length);
     }
     // A full disk is reported by the results that do not fit.
-    await mergeObservations(known.paths, unrecorded).catch(() => undefined);
+    await mergeObservations(storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
-    const { sha256: version = "", doubt } = known.run.code.at(-1) ?? {};
+    const { sha256: version = "", doubt } = storedRun.run.code.at(-1) ?? {};
     const state = {
-      revision: known.run.revision ?? 0,
-      accepted: known.calls,
+      revision: storedRun.run.revision ?? 0,
+      accepted: storedRun.calls,
       hasNoFileTable: false,
     };
     const { warnings } = plan(
@@ -239,11 +246,11 @@ export class SessionFiles {
 
   get #sameCalls(): MatchedCalls {
     const none = { added: new Set<number>(), returned: new Map<number, number>(), dropped: [] };
-    return { ...this.#run.known.calls, ...none, firstChanged: undefined };
+    return { ...this.#run.storedRun.calls, ...none, firstChanged: undefined };
   }
 
   #byId(results: ReadonlyMap<number, ResultFacts>): Map<number, ResultFacts> {
-    const { calls } = this.#run.known;
+    const { calls } = this.#run.storedRun;
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
 
@@ -251,16 +258,16 @@ export class SessionFiles {
   async #lookAgain(
     results: ReadonlyMap<number, ResultFacts>,
     observations: Observations | undefined,
-    planned: OpenRun["planned"],
+    planned: OwnedRun["planned"],
   ): Promise<RunFiles> {
     await this.#hashedSmall;
     if (planned !== undefined) return planned.compared.files;
     const map = this.#map;
-    const { known } = this.#run;
+    const { storedRun } = this.#run;
     const code = this.#run.planned?.compared.codeFiles ?? commandFilesOf(map.fn);
     return lookAtFiles({
       map,
-      known,
+      storedRun,
       calls: this.#sameCalls,
       results: this.#byId(results),
       record: this.record,

@@ -7,7 +7,7 @@ import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const growing = (x: number): unknown => [Float64Array.from({ length: x }, () => x), `note ${x}`];
 
@@ -24,7 +24,7 @@ interface Begun {
 
 async function begin({ outputDir, fn, rules, kind = "single" }: Begun) {
   const inputs = zipInputs(fn as never, [[1, 2, 3]]);
-  const files = await RunFolder.open({
+  const files = await RunSession.open({
     fn,
     inputs,
     options: { outputDir, output: kind, ...rules },

@@ -6,7 +6,7 @@ import { python, pythonFacts } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { restoreRun } from "../rerun/restore-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const text = "def scale(x, by=1):\n    return x * by\n";
 
@@ -26,13 +26,13 @@ test.each([
   const given = make();
   const options = { outputDir };
   const inputs = zipInputs(given, [[1, 2, 3]]);
-  const first = await RunFolder.open({ fn: given, inputs, options });
+  const first = await RunSession.open({ fn: given, inputs, options });
   await first.close("cancelled", 3);
   const { fn, ...found } = await restoreRun(outputDir, {});
   expect(pythonFacts(fn)).toEqual(pythonFacts(given));
   expect(fn.name).toBe(given.name);
   for (const same of [fn, make()]) {
-    const next = await RunFolder.open({ fn: same, inputs: found.inputs, options });
+    const next = await RunSession.open({ fn: same, inputs: found.inputs, options });
     expect(next.isNew).toBe(false);
     expect(next.origin.codeHash).toBe(first.origin.codeHash);
     await next.close("cancelled", 3);

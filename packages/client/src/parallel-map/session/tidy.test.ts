@@ -10,13 +10,13 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
 const square = (x: number): unknown => (x === 2 ? { not: "hdf5" } : x * x);
 
 async function begin(outputDir: string, cleanupPayload = false) {
   const inputs = zipInputs(square as never, [[0, 1, 2, 3]]);
-  const files = await RunFolder.open({
+  const files = await RunSession.open({
     fn: square,
     inputs,
     options: { outputDir, cleanupPayload },

@@ -15,12 +15,12 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { range } from "../inputs/ranges.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 
-async function runIn(outputDir: string, count: number): Promise<RunFolder> {
+async function runIn(outputDir: string, count: number): Promise<RunSession> {
   const f = (x: number) => Float64Array.of(x, x);
   const inputs = zipInputs(f as never, [range(count)]);
-  const files = await RunFolder.open({ fn: f, inputs, options: { outputDir } });
+  const files = await RunSession.open({ fn: f, inputs, options: { outputDir } });
   for (const i of range(count)) {
     const written = await storeResult(files.job, i, f(i));
     files.finished(i, written);
@@ -75,7 +75,7 @@ test("only old folders of ours that nobody computes are removed", async () => {
   const busy = made("ACME_20250101-010203-654321", 40);
   const inputs = zipInputs(((x: number) => x) as never, [[1]]);
   const options = { outputDir: busy };
-  const files = await RunFolder.open({ fn: function f() {}, inputs, options });
+  const files = await RunSession.open({ fn: function f() {}, inputs, options });
   made("ACME_20250101-010203-654321", 40);
   expect(await cleanup({ olderThanDays: 30, folder })).toEqual({ removed: [old], kept: [busy] });
   expect([old, young, thesis, busy].map((path) => existsSync(path))).toEqual([

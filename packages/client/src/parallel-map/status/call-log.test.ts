@@ -10,7 +10,7 @@ import { zipInputs } from "../inputs/inputs.js";
 import { each } from "../inputs/markers.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { debugCall } from "../run/debug-call.js";
-import { RunFolder } from "../session/run-folder.js";
+import { RunSession } from "../session/run-session.js";
 import { readCallLog } from "./call-log.js";
 
 function reading(folder: string, id: number, follow = false) {
@@ -25,7 +25,7 @@ async function begin(options: ComputeMapOptions, args: readonly unknown[] = [[0,
   const fn = function f(x: never, y: never) {
     return [x, y];
   };
-  const session = await RunFolder.open({ fn, inputs: zipInputs(fn, args), options });
+  const session = await RunSession.open({ fn, inputs: zipInputs(fn, args), options });
   await session.begin({ origin: "this process", scheduler: "" });
   return session;
 }

@@ -7,9 +7,9 @@ import {
   type FailedEntry,
   findRun,
   isOwned,
-  type KnownRun,
   logReader,
   RunState,
+  type StoredRun,
   type WhichRun,
 } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
@@ -48,34 +48,34 @@ export async function readCallLog(
   id: number,
   { name, follow = false, onOutput, onWaiting }: CallLogOptions,
 ): Promise<CallOutcome> {
-  let known = await findRun(folder, { name });
+  let storedRun = await findRun(folder, { name });
   const isUnderWay = runWatch();
   let shown = "";
   for (let looks = 1; ; looks++) {
     const startMs = performance.now();
     // In this order, so that nothing is missed of a run or call that ends in between.
-    const mayGoOn = await isUnderWay(known);
-    const state = await RunState.load(known);
-    const [call] = (await state.callsAt([positionOfCall(known, id)])) as [CallState];
+    const mayGoOn = await isUnderWay(storedRun);
+    const state = await RunState.load(storedRun);
+    const [call] = (await state.callsAt([positionOfCall(storedRun, id)])) as [CallState];
     const hasCallEnded = call.result !== undefined || hasFailedForGood(state, id);
     const isLast = !follow || !mayGoOn || hasCallEnded;
-    const whole = await logReader(known)(id);
+    const whole = await logReader(storedRun)(id);
     // The rest of a character may still be on its way.
     const text = isLast ? whole : whole.replace(/\ufffd$/, "");
     // Tidying a packed run drops the output of earlier revisions.
     const added = text.startsWith(shown) ? text.slice(shown.length) : text;
     if (added !== "") onOutput(added);
     shown = text;
-    if (isLast) return outcomeOf(known, call, mayGoOn);
+    if (isLast) return outcomeOf(storedRun, call, mayGoOn);
     if (looks === 1 && text === "") onWaiting();
     const { lookMs, lookShare } = followLimits;
     await sleep(Math.max(lookMs, (performance.now() - startMs) / lookShare));
-    known = await findRun(known.paths.folder, { name: known.paths.name });
+    storedRun = await findRun(storedRun.paths.folder, { name: storedRun.paths.name });
   }
 }
 
 /** Tells whether calls of a run may still be made. The batch system is asked seldom. */
-function runWatch(): (known: KnownRun) => Promise<boolean> {
+function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
   const startMs = performance.now();
   let askAtMs = 0;
   return async ({ paths }) => {
@@ -91,20 +91,24 @@ function runWatch(): (known: KnownRun) => Promise<boolean> {
 }
 
 /** A resume makes a failed call again, but the next coordinator of a detached run does not. */
-function hasFailedForGood({ journal, known }: RunState, id: number): boolean {
+function hasFailedForGood({ journal, storedRun }: RunState, id: number): boolean {
   const setback = journal.setbacks.get(id);
   if (setback?.state !== "failed") return false;
-  const submission = submissionIn(known.paths);
+  const submission = submissionIn(storedRun.paths);
   const request = submission && readJson<Request>(requestPath(submission.kept.folder));
   if (request !== undefined) return setback.session >= request.session;
   return journal.isOpen && setback.session === journal.sessions;
 }
 
-function outcomeOf(known: KnownRun, { result, failure }: CallState, mayGoOn: boolean): CallOutcome {
+function outcomeOf(
+  storedRun: StoredRun,
+  { result, failure }: CallState,
+  mayGoOn: boolean,
+): CallOutcome {
   const { host, attempt } = failure ?? result?.entry ?? {};
   if (result !== undefined) return { state: "done", host, attempt };
   if (failure !== undefined)
-    return { state: "failed", error: errorOf(known, failure), host, attempt };
+    return { state: "failed", error: errorOf(storedRun, failure), host, attempt };
   return { state: mayGoOn ? "pending" : "missing" };
 }
 
@@ -114,7 +118,7 @@ type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
  * The journal has no stacks. Only the first failures have a file of their own, and `failures.json` is
  * written when a session ends. Either may still tell of an earlier failure.
  */
-function errorOf({ paths }: KnownRun, { i: id, error: text }: FailedEntry): string {
+function errorOf({ paths }: StoredRun, { i: id, error: text }: FailedEntry): string {
   const isSame = (error?: StoredError) => `${error?.name}: ${error?.message}` === text;
   const own = orElse(() => readJson<StoredError>(errorFilePath(paths, id)), undefined);
   if (isSame(own)) return stackText(own as StoredError, Number.POSITIVE_INFINITY);

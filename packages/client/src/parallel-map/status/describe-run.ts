@@ -12,7 +12,6 @@ import {
   folderOf,
   givenArguments,
   holdsNothing,
-  type KnownRun,
   otherTaskId,
   ownerOf,
   plainEntries,
@@ -20,6 +19,7 @@ import {
   type RunTarget,
   refersToFiles,
   type StoredResult,
+  type StoredRun,
   type WhichRun,
   warningsOf,
 } from "@acme/runs";
@@ -123,23 +123,23 @@ export async function describeCalls(
   state: RunState,
   all: readonly CallState[],
 ): Promise<RunDescription> {
-  const { known } = state;
-  const { run, paths } = known;
+  const { storedRun } = state;
+  const { run, paths } = storedRun;
   const { name, count: calls, created, output = "files" } = run;
   const results = all.flatMap(({ result }) => result ?? []);
   const inFiles = results.filter(({ place }) => place !== "container");
   const failures = all.flatMap(({ failure }, index) =>
-    failure ? { index, ...otherTaskId(known.calls, index), error: failure.error } : [],
+    failure ? { index, ...otherTaskId(storedRun.calls, index), error: failure.error } : [],
   );
   const usages = new CallUsages();
   usages.kills = state.journal.kills;
   for (const { id, result } of all) if (result) usages.set(id, result.entry);
   const ended = results.length + failures.length;
   const submitted = submissionIn(paths);
-  const owner = submitted ? submitted.otherOwner : otherAuthorOf(known);
+  const owner = submitted ? submitted.otherOwner : otherAuthorOf(storedRun);
   const held = await inspectFile(paths.container, ["result_0"]);
   const { count } = state;
-  const given = await givenArguments(known, count);
+  const given = await givenArguments(storedRun, count);
   const lost = all.filter(({ entry, newest }) => entry !== undefined && newest === undefined);
   const isEmpty = await holdsNothing();
   const objects = inFiles.filter(
@@ -156,8 +156,8 @@ export async function describeCalls(
     done: results.length,
     failed: failures.length,
     missing: calls === null ? null : calls - ended,
-    ofEarlierCode: countOfEarlierCode(results, known),
-    ...timesOf(all, known),
+    ofEarlierCode: countOfEarlierCode(results, storedRun),
+    ...timesOf(all, storedRun),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
     // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
@@ -165,7 +165,7 @@ export async function describeCalls(
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
-    advice: (await storedAdvice(usages, known)) ?? null,
+    advice: (await storedAdvice(usages, storedRun)) ?? null,
     bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),
@@ -184,7 +184,7 @@ export async function describeCalls(
   };
 }
 
-function countOfEarlierCode(results: readonly StoredResult[], { run }: KnownRun): number {
+function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {
   const earlier = new Set(run.code.map(({ sha256 }) => sha256));
   earlier.delete(run.code.at(-1)?.sha256 ?? "");
   return results.filter(({ codeHash }) => earlier.has(codeHash)).length;
@@ -192,7 +192,7 @@ function countOfEarlierCode(results: readonly StoredResult[], { run }: KnownRun)
 
 function timesOf(
   calls: readonly CallState[],
-  known: KnownRun,
+  storedRun: StoredRun,
 ): Pick<RunDescription, "totalSeconds" | "slowest"> {
   const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms ?? 0);
   const longest = times.reduce((a, b) => Math.max(a, b), 0);
@@ -201,7 +201,9 @@ function timesOf(
   return {
     totalSeconds: seconds(times.reduce((a, b) => a + b, 0)),
     slowest:
-      longest > 0 ? { index, ...otherTaskId(known.calls, index), seconds: seconds(longest) } : null,
+      longest > 0
+        ? { index, ...otherTaskId(storedRun.calls, index), seconds: seconds(longest) }
+        : null,
   };
 }
 
@@ -215,11 +217,11 @@ export async function countEnded(
   name: string,
 ): Promise<Pick<RunDescription, "done" | "failed" | "calls"> | undefined> {
   try {
-    const known = await findRun(folder, { name });
-    const calls = await (await RunState.load(known)).calls();
+    const storedRun = await findRun(folder, { name });
+    const calls = await (await RunState.load(storedRun)).calls();
     const done = calls.filter((one) => one.result);
     const failed = calls.filter((one) => one.failure);
-    return { done: done.length, failed: failed.length, calls: known.run.count };
+    return { done: done.length, failed: failed.length, calls: storedRun.run.count };
   } catch {
     return undefined;
   }

@@ -1,10 +1,10 @@
 // Finds a call of a run by its number, which after an update differs from its position among the inputs.
 // Reads no files.
 import { ArgumentError } from "@acme/protocol";
-import type { KnownRun } from "@acme/runs";
+import type { StoredRun } from "@acme/runs";
 
 /** @throws ArgumentError if the run has no such call among its present inputs */
-export function positionOfCall({ run, calls, paths }: KnownRun, id: number): number {
+export function positionOfCall({ run, calls, paths }: StoredRun, id: number): number {
   const position = calls.ids?.indexOf(id) ?? id;
   if (position >= 0 && position < (run.count ?? Number.POSITIVE_INFINITY)) return position;
   const why = calls.removed.some((one) => one.id === id)

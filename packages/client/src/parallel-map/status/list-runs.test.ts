@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
-import { RunFolder } from "../session/run-folder.js";
+import { RunSession } from "../session/run-session.js";
 import { runListLimits } from "./limits.js";
 import { listRuns } from "./list-runs.js";
 import { liveRuns } from "./live-runs.js";
@@ -24,15 +24,15 @@ beforeEach(() => {
 });
 afterEach(() => void vi.unstubAllEnvs());
 
-async function open(outputDir: string, fn = square): Promise<RunFolder> {
+async function open(outputDir: string, fn = square): Promise<RunSession> {
   const inputs = zipInputs(fn as never, [[0, 1, 2]]);
-  const run = await RunFolder.open({ fn, inputs, options: { outputDir } });
+  const run = await RunSession.open({ fn, inputs, options: { outputDir } });
   await run.accept();
   await expect.poll(async () => (await indexedRuns())[0]?.runId, soon).toBe(run.origin.runId);
   return run;
 }
 
-async function compute(run: RunFolder, ...indexes: number[]): Promise<RunFolder> {
+async function compute(run: RunSession, ...indexes: number[]): Promise<RunSession> {
   await run.begin({ scheduler: "tls://here:1" });
   for (const i of indexes) run.finished(i, await storeResult(run.job, i, i));
   return run;
@@ -105,7 +105,7 @@ test("forgets the oldest runs, and does not mind a home that cannot be written",
   expect(readdirSync(index)).not.toContain("0.json");
   expect(await states()).toEqual([["done", 3, 0, 3]]);
 
-  const known = await findRun(folder);
-  vi.stubEnv("ACME_HOME", known.paths.run);
-  await expect(indexRun(known)).resolves.toBeUndefined();
+  const storedRun = await findRun(folder);
+  vi.stubEnv("ACME_HOME", storedRun.paths.run);
+  await expect(indexRun(storedRun)).resolves.toBeUndefined();
 });

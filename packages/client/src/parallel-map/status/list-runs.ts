@@ -3,13 +3,13 @@
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import {
   countsUnder,
-  type KnownRun,
   knownRun,
   ownerOf,
   RunState,
   readRunFile,
   revisionOfOlderLines,
   runPaths,
+  type StoredRun,
   sessionsIn,
   taskIdAt,
 } from "@acme/runs";
@@ -91,8 +91,8 @@ async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
   const { folder, name, started } = entry;
   const place = { folder, function: entry.function, name };
   try {
-    const known = await runOf(entry);
-    return known && { ...place, ...(await lookAt(known)), started };
+    const storedRun = await runOf(entry);
+    return storedRun && { ...place, ...(await lookAt(storedRun)), started };
   } catch (error) {
     const counts = { calls: null, done: null, failed: null };
     const cause = (error as Error).message;
@@ -101,7 +101,7 @@ async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
 }
 
 /** Undefined if the run is no longer in its folder. @throws if that cannot be told */
-export async function runOf({ folder, name, runId }: IndexedRun): Promise<KnownRun | undefined> {
+export async function runOf({ folder, name, runId }: IndexedRun): Promise<StoredRun | undefined> {
   for (const isGuest of [true, false]) {
     const run = await readRunFile(runPaths(folder, { name, isGuest }).run);
     if (run?.runId === runId) return knownRun(run, folder, isGuest);
@@ -110,7 +110,7 @@ export async function runOf({ folder, name, runId }: IndexedRun): Promise<KnownR
 }
 
 /** What `provenance.json` says of one start of a run. */
-export interface Session {
+export interface SessionRecord {
   /** Undefined while it runs, and if it was killed. */
   readonly outcome?: string;
   readonly scheduler?: string;
@@ -118,16 +118,17 @@ export interface Session {
   readonly calls?: { readonly computed?: number; readonly failed?: number };
 }
 
-export const sessionsOf = ({ paths }: KnownRun): Promise<Session[]> =>
-  sessionsIn(paths.provenance) as Promise<Session[]>;
+export const sessionsOf = ({ paths }: StoredRun): Promise<SessionRecord[]> =>
+  sessionsIn(paths.provenance) as Promise<SessionRecord[]>;
 
-async function lookAt(known: KnownRun) {
-  const { paths, run } = known;
+async function lookAt(storedRun: StoredRun) {
+  const { paths, run } = storedRun;
   // The owner first: one that has left has written how its session ended.
   const isOwned = (await ownerOf(paths.records)) !== undefined;
-  const sessions = await sessionsOf(known);
+  const sessions = await sessionsOf(storedRun);
   const session = sessions.at(-1);
-  const counts = (isOwned ? undefined : summaryOf(sessions, run.count)) ?? (await countsOf(known));
+  const counts =
+    (isOwned ? undefined : summaryOf(sessions, run.count)) ?? (await countsOf(storedRun));
   const submitted = submissionIn(paths);
   const facts = { cause: null, isDetached: submitted !== undefined, ...counts };
   if (submitted === undefined) return { state: attachedState(isOwned, session, counts), ...facts };
@@ -150,7 +151,7 @@ interface Counts {
 
 function attachedState(
   isOwned: boolean,
-  session: Session | undefined,
+  session: SessionRecord | undefined,
   { calls, done, failed }: Counts,
 ): ListedRun["state"] {
   const isOpen = session !== undefined && session.outcome === undefined;
@@ -160,7 +161,7 @@ function attachedState(
 }
 
 /** The counts that the last session left, which save reading a line for each call; undefined if they are partial. */
-function summaryOf(sessions: readonly Session[], calls: number | null): Counts | undefined {
+function summaryOf(sessions: readonly SessionRecord[], calls: number | null): Counts | undefined {
   const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = sessions.at(-1) ?? {};
   const done = found + computed;
   if (outcome === "done" || outcome === "failed") {
@@ -168,18 +169,19 @@ function summaryOf(sessions: readonly Session[], calls: number | null): Counts |
     return ended === (calls ?? ended) ? { calls: ended, done, failed } : undefined;
   }
   // A session does not count the failures of earlier ones, which stand until their calls have run again.
-  const mayHaveFailed = (one: Session) => one.outcome === undefined || Boolean(one.calls?.failed);
+  const mayHaveFailed = (one: SessionRecord) =>
+    one.outcome === undefined || Boolean(one.calls?.failed);
   if (outcome !== "cancelled" || sessions.slice(0, -1).some(mayHaveFailed)) return undefined;
   return { calls, done, failed };
 }
 
 /** From the journal alone: a look at each result file would take minutes for a large run on NFS. */
-async function countsOf(known: KnownRun): Promise<Counts> {
-  const { journal, count } = await RunState.load(known);
-  const { revision = 0, count: calls } = known.run;
-  const accepted = { revision, pending: new Set(known.calls.pending) };
-  const older = revisionOfOlderLines(known.run);
-  const ids = Array.from({ length: count }, (_, at) => taskIdAt(known.calls, at));
+async function countsOf(storedRun: StoredRun): Promise<Counts> {
+  const { journal, count } = await RunState.load(storedRun);
+  const { revision = 0, count: calls } = storedRun.run;
+  const accepted = { revision, pending: new Set(storedRun.calls.pending) };
+  const older = revisionOfOlderLines(storedRun.run);
+  const ids = Array.from({ length: count }, (_, at) => taskIdAt(storedRun.calls, at));
   const counts = { calls, done: 0, failed: 0 };
   for (const [at, { done, failed }] of journal.entriesOf(ids).entries()) {
     if (done && countsUnder(accepted, ids[at] as number, done.revision ?? older)) counts.done += 1;

@@ -24,10 +24,10 @@ export async function liveRuns(): Promise<LiveRun[]> {
 }
 
 async function liveRunOf(entry: IndexedRun): Promise<LiveRun | undefined> {
-  const known = await runOf(entry);
-  const owner = known && (await ownerOf(known.paths.records));
-  if (known === undefined || owner === undefined) return undefined;
-  const session = (await sessionsOf(known)).at(-1);
+  const storedRun = await runOf(entry);
+  const owner = storedRun && (await ownerOf(storedRun.paths.records));
+  if (storedRun === undefined || owner === undefined) return undefined;
+  const session = (await sessionsOf(storedRun)).at(-1);
   const scheduler = session?.outcome === undefined ? (session?.scheduler ?? null) : null;
   return { folder: entry.folder, host: owner.host, pid: owner.pid, scheduler };
 }

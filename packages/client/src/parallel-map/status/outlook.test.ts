@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
 import { causeOfDeath } from "../core/run-jobs.js";
-import { type RunFacts, waitOf } from "./outlook.js";
+import { type OutlookInput, waitOf } from "./outlook.js";
 
 const job = (facts: Partial<RunJob>): RunJob => ({
   name: "1_0",
@@ -18,7 +18,7 @@ const job = (facts: Partial<RunJob>): RunJob => ({
   ...facts,
 });
 
-const waitFor = (facts: Partial<RunFacts>) =>
+const waitFor = (facts: Partial<OutlookInput>) =>
   waitOf({
     jobs: [],
     hasCoordinator: false,

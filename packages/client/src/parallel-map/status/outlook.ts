@@ -19,7 +19,7 @@ export interface RunWait {
 }
 
 /** What is known of a run that has not ended. */
-export interface RunFacts {
+export interface OutlookInput {
   readonly jobs: readonly RunJob[];
   readonly hasCoordinator: boolean;
   /** Its coordinator has no worker. */
@@ -32,7 +32,7 @@ export interface RunFacts {
 }
 
 /** @returns undefined while calls can run */
-export function waitOf(facts: RunFacts): RunWait | undefined {
+export function waitOf(facts: OutlookInput): RunWait | undefined {
   const { jobs, hasCoordinator, obstacle, workedMs } = facts;
   const workers = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
   if (workers.some(({ state }) => state === "running")) {

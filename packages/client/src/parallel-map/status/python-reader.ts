@@ -4,9 +4,9 @@
 import { ArgumentError } from "@acme/protocol";
 import {
   findRun,
-  type KnownRun,
   NoRunError,
   PythonValues,
+  type StoredRun,
   statOf,
   type WhichRun,
 } from "@acme/runs";
@@ -15,7 +15,7 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { otherAuthorOf, otherOwnerOf } from "./run-author.js";
 
 interface OpenedRun {
-  readonly known: KnownRun;
+  readonly storedRun: StoredRun;
   readonly stamp: string;
   readonly values: PythonValues;
   readonly author: string | undefined;
@@ -67,7 +67,7 @@ export class PythonReader {
 
   async #open(which: WhichResults): Promise<OpenedRun> {
     const opened = await this.#load(which);
-    if (which.version === undefined || which.version === versionOf(opened.known)) return opened;
+    if (which.version === undefined || which.version === versionOf(opened.storedRun)) return opened;
     throw new NoRunError(
       which.folder,
       "another map has since updated this folder with its own function or inputs: use that map or " +
@@ -77,21 +77,21 @@ export class PythonReader {
 
   async #load({ folder, name }: WhichResults): Promise<OpenedRun> {
     const last = this.#last;
-    const isSame = last?.known.paths.folder === folder && last.known.paths.name === name;
-    if (isSame && last.stamp === stampOf(last.known)) return last;
-    const known = await findRun(folder, { name });
-    const stamp = stampOf(known);
-    const values = await PythonValues.load(known);
-    this.#last = { known, stamp, values, author: otherAuthorOf(known) };
+    const isSame = last?.storedRun.paths.folder === folder && last.storedRun.paths.name === name;
+    if (isSame && last.stamp === stampOf(last.storedRun)) return last;
+    const storedRun = await findRun(folder, { name });
+    const stamp = stampOf(storedRun);
+    const values = await PythonValues.load(storedRun);
+    this.#last = { storedRun, stamp, values, author: otherAuthorOf(storedRun) };
     return this.#last;
   }
 }
 
-const versionOf = ({ run }: KnownRun): string =>
+const versionOf = ({ run }: StoredRun): string =>
   `${run.runId} ${run.code.at(-1)?.sha256} ${run.inputs.sha256}`;
 
 /** Changes when calls end, and when the run is updated or tidied. */
-function stampOf({ paths }: KnownRun): string {
+function stampOf({ paths }: StoredRun): string {
   const files = [paths.run, paths.journal, paths.container, paths.payload].map(statOf);
   return files.map((one) => `${one?.ino} ${one?.size} ${one?.mtimeMs}`).join();
 }

@@ -2,7 +2,7 @@
 // Which process is working on a run is the job of `run-owner.ts`.
 
 import { execFileSync } from "node:child_process";
-import { codePath, type KnownRun, recordLimits } from "@acme/runs";
+import { codePath, recordLimits, type StoredRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { entryAt } from "@acme/runtime/files";
 import { askUser, hasTerminal } from "../../ask-user.js";
@@ -28,7 +28,7 @@ export function otherOwnerOf(files: readonly string[]): string | undefined {
 }
 
 /** The other user who has written what a resume would execute: function, inputs or options. */
-export function otherAuthorOf({ run, paths }: KnownRun): string | undefined {
+export function otherAuthorOf({ run, paths }: StoredRun): string | undefined {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
   return otherOwnerOf([paths.run, codePath(paths, stored), paths.inputs, paths.provenance]);
 }
@@ -37,9 +37,12 @@ export function otherAuthorOf({ run, paths }: KnownRun): string | undefined {
 const accepted = new Set<string>();
 
 /** Names the owner of another user's run, and asks on a terminal. @throws OtherUsersRunError */
-export async function confirmOthersCode(known: KnownRun, isInteractive: boolean): Promise<void> {
-  const { folder, records } = known.paths;
-  const owner = otherAuthorOf(known);
+export async function confirmOthersCode(
+  storedRun: StoredRun,
+  isInteractive: boolean,
+): Promise<void> {
+  const { folder, records } = storedRun.paths;
+  const owner = otherAuthorOf(storedRun);
   if (owner === undefined || accepted.has(`${owner} ${records}`)) return;
   standardError.write(
     `acme: WARNING: the run in ${folder} belongs to ${owner}: resuming it executes their code ` +

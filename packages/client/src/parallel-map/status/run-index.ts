@@ -6,7 +6,7 @@ import { mkdir, readFile, realpath } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { publishBytes } from "@acme/hdf5";
-import { forEachFile, type KnownRun } from "@acme/runs";
+import { forEachFile, type StoredRun } from "@acme/runs";
 import { namesIn, removeFile, statCached } from "@acme/runtime/files";
 import { runListLimits } from "./limits.js";
 
@@ -23,7 +23,7 @@ export interface IndexedRun {
 const indexFolder = (): string => resolve(clustersFolder(), "..", "runs");
 
 /** Never rejects: a map does not need the list, and may have a home folder that is full or read-only. */
-export async function indexRun({ run, paths }: Pick<KnownRun, "run" | "paths">): Promise<void> {
+export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">): Promise<void> {
   const { runId, name } = run;
   const started = new Date().toISOString();
   try {

@@ -7,7 +7,7 @@ import type { RunEnd } from "../../status/records.js";
 import { givenUpText } from "./handover.js";
 
 /** What the files of the run say. */
-export interface RunSight {
+export interface SupervisorView {
   /** Changes while the owner of the run lives; null: the run has been released. */
   readonly beat: string | null;
   /** The end that the run is due for: it was cancelled or moved, or its coordinator had begun to end it. */
@@ -17,7 +17,7 @@ export interface RunSight {
 }
 
 export type SupervisorEvent =
-  | ({ readonly type: "looked" } & RunSight)
+  | ({ readonly type: "looked" } & SupervisorView)
   /** Undefined: the queue does not answer. */
   | { readonly type: "listed"; readonly jobs: readonly RunJob[] | undefined }
   | {
@@ -43,7 +43,7 @@ interface Attempts {
 }
 
 export class SupervisorState {
-  sight: RunSight = { beat: null, due: undefined, demands: {} };
+  sight: SupervisorView = { beat: null, due: undefined, demands: {} };
   /** When something last happened. The longer ago, the more seldom the queue is asked. */
   changedMs: number;
   beatMs = Number.NEGATIVE_INFINITY;
@@ -81,7 +81,7 @@ export function stepSupervisor(
 
 function looked(
   state: SupervisorState,
-  sight: RunSight,
+  sight: SupervisorView,
   nowMs: number,
   out: SupervisorOutbox,
 ): void {
@@ -100,7 +100,7 @@ function looked(
 const cannotSubmit = ({ obstacle }: JobDemand): boolean =>
   obstacle?.kind === "refused" || obstacle?.kind === "unanswered";
 
-const needsHelp = ({ demands }: RunSight): boolean =>
+const needsHelp = ({ demands }: SupervisorView): boolean =>
   Object.values(demands).some((demand) => cannotSubmit(demand) && demand.live < demand.wanted);
 
 function nextQuestionMs(state: SupervisorState, nowMs: number): number {

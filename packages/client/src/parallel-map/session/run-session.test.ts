@@ -9,7 +9,7 @@ import { repeatInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
 import { acceptRun } from "./accept-run.js";
 import { openRun } from "./open-run.js";
-import { RunFolder } from "./run-folder.js";
+import { RunSession } from "./run-session.js";
 import { hashHere, SessionFiles } from "./session-files.js";
 
 const named = (name: string) => Object.defineProperty(() => {}, "name", { value: name });
@@ -47,7 +47,7 @@ test("two functions whose names no file can have are two in one folder", async (
   const containers = new Set<string | undefined>();
   for (const session of [1, 2]) {
     for (const name of [...names, "x".repeat(102)]) {
-      const files = await RunFolder.open({ inputs, fn: named(name), options: { outputDir } });
+      const files = await RunSession.open({ inputs, fn: named(name), options: { outputDir } });
       expect(files.isNew, name).toBe(session === 1);
       containers.add(files.container.path);
       await files.close("done", 2);
@@ -65,21 +65,21 @@ test("a run whose files were named by an earlier version keeps them", async () =
   const place = { cwd: process.cwd(), folder: outputDir, name: "gr__e", hashElsewhere: hashHere };
   const map = { fn, inputs, options, rules, ...place };
   const run = await openRun(map);
-  const { journal } = await acceptRun(run, run.known, await SessionFiles.of(map, run));
+  const { journal } = await acceptRun(run, run.storedRun, await SessionFiles.of(map, run));
   await journal.close();
   await run.owner.release();
-  const again = await RunFolder.open({ fn, inputs, options });
+  const again = await RunSession.open({ fn, inputs, options });
   expect(again.container.path).toBe(join(outputDir, "gr__e.h5"));
   expect(again.isNew).toBe(false);
   await again.close("cancelled", 2);
-  const other = await RunFolder.open({ fn: named("grüße"), inputs, options });
+  const other = await RunSession.open({ fn: named("grüße"), inputs, options });
   expect(other.isNew).toBe(true);
   await other.close("cancelled", 2);
 });
 
 test("an output folder is made with all above it, and used as given", async () => {
   const outputDir = join(temporaryFolder(), "a", "b");
-  const files = await RunFolder.open({ ...map, options: { outputDir } });
+  const files = await RunSession.open({ ...map, options: { outputDir } });
   await files.begin(here);
   expect(files.container.path).toBe(join(outputDir, "f.h5"));
   const names = [".acme", "f.h5", "f_payload", "provenance.json"];
@@ -92,8 +92,8 @@ test("without one a new folder with a time stamp is made each time", async () =>
   const before = process.cwd();
   process.chdir(folder);
   onTestFinished(() => process.chdir(before));
-  const first = await RunFolder.open({ ...map, options: {} });
-  const second = await RunFolder.open({ ...map, options: {} });
+  const first = await RunSession.open({ ...map, options: {} });
+  const second = await RunSession.open({ ...map, options: {} });
   expect(second.container.path).not.toBe(first.container.path);
   await Promise.all([first.begin(here), second.begin(here)]);
   for (const name of readdirSync(folder)) expect(name).toMatch(/^ACME_\d{8}-\d{6}-\d{6}$/);
@@ -107,7 +107,7 @@ test("an existing payload folder is refused and left alone", async () => {
   const outputDir = temporaryFolder();
   mkdirSync(join(outputDir, "f_payload"));
   writeFileSync(join(outputDir, "f_payload", "f_0.h5"), "mine");
-  await expect(RunFolder.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
+  await expect(RunSession.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
     code: "OUTPUT_EXISTS",
     path: join(outputDir, "f_payload"),
   });
@@ -117,7 +117,7 @@ test("an existing payload folder is refused and left alone", async () => {
 test("an existing container is refused, and no folder is left behind", async () => {
   const outputDir = temporaryFolder();
   writeFileSync(join(outputDir, "f.h5"), "mine");
-  await expect(RunFolder.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
+  await expect(RunSession.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
     code: "OUTPUT_EXISTS",
   });
   expect(readdirSync(outputDir)).toEqual(["f.h5"]);
@@ -126,7 +126,7 @@ test("an existing container is refused, and no folder is left behind", async () 
 
 test("a container that somebody else makes meanwhile stays as it is", async () => {
   const outputDir = temporaryFolder();
-  const files = await RunFolder.open({ ...map, options: { outputDir } });
+  const files = await RunSession.open({ ...map, options: { outputDir } });
   writeFileSync(join(outputDir, "f.h5"), "mine");
   await expect(files.begin(here)).rejects.toMatchObject({ code: "OUTPUT_EXISTS" });
   await files.discard();
@@ -137,10 +137,10 @@ test("a container that somebody else makes meanwhile stays as it is", async () =
 test("attributes that cannot be stored leave nothing behind", async () => {
   const outputDir = temporaryFolder();
   const attributes = { ragged: [[1, 2], [3]] };
-  await expect(RunFolder.open({ ...map, options: { outputDir, attributes } })).rejects.toThrow(
+  await expect(RunSession.open({ ...map, options: { outputDir, attributes } })).rejects.toThrow(
     /ragged|not/,
   );
-  const taken = RunFolder.open({ ...map, options: { outputDir, attributes: { started: "now" } } });
+  const taken = RunSession.open({ ...map, options: { outputDir, attributes: { started: "now" } } });
   await expect(taken).rejects.toThrow("started is written by acme");
   expect(readdirSync(outputDir)).toEqual([]);
 });

@@ -11,15 +11,15 @@ import {
 } from "@acme/runs";
 import { namesIn } from "@acme/runtime/files";
 import { batchHabitWarnings } from "../rerun/batch-habits.js";
-import type { OpenRun } from "./open-run.js";
+import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
 import { SessionFiles } from "./session-files.js";
 
 /** What is known of a run when it has been opened. */
-export interface Opened {
+export interface SessionSetup {
   readonly map: MapOnDisk;
-  readonly run: OpenRun;
+  readonly run: OwnedRun;
   readonly files: SessionFiles;
   readonly warnings: RunWarning[];
   /** Warnings about the text of the code, which are shown while there are calls to make and not stored. */
@@ -34,15 +34,15 @@ export interface Opened {
  * @param session - `own`: the attributes that the map itself gives
  * @throws Hdf5Error for attributes that cannot be stored
  */
-export async function gatherOpened(
+export async function readSessionSetup(
   map: MapOnDisk,
-  run: OpenRun,
+  run: OwnedRun,
   { start, own }: { readonly start: SessionStart; readonly own: Attributes },
-): Promise<Opened> {
-  const { paths } = run.known;
+): Promise<SessionSetup> {
+  const { paths } = run.storedRun;
   const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
   const { inputs_revision: _, ...kept } = earlier;
-  const attributes = { ...kept, ...provenanceAttributes(run.known.run, start), ...own };
+  const attributes = { ...kept, ...provenanceAttributes(run.storedRun.run, start), ...own };
   // Now, so that nobody waits for a cluster only to learn that they cannot be written.
   encodeFile(file({ attributes }));
   const errorFiles = await namesIn(paths.errors);

@@ -34,33 +34,33 @@ import {
   type WrittenResult,
   warningsOf,
   writeFrames,
-  writeProvenance,
 } from "@acme/runs";
 import { cleanUp, cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
 import { planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
-import { type AcceptedRun, acceptRun } from "./accept-run.js";
+import { type AcceptedPlan, acceptRun } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
 import { FailuresFile } from "./failures-file.js";
 import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
-import { discardRun, type OpenRun, openRun } from "./open-run.js";
-import { gatherOpened, type Opened } from "./opened.js";
+import { discardRun, type OwnedRun, openRun } from "./open-run.js";
 import { mapOnDisk } from "./plan-run.js";
-import { damageNotes, manyFilesNotes, StoredRun } from "./run-warnings.js";
+import { damageNotes, manyFilesNotes, RunFileWriter } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashHere, type SessionFiles } from "./session-files.js";
+import { doneEntry, failedEntry, recordSession } from "./session-records.js";
+import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
 /** How a session ended; `done` and `failed`: every call has. */
-export type RunOutcome = "done" | "failed" | "cancelled";
+export type SessionOutcome = "done" | "failed" | "cancelled";
 
-export class RunFolder {
+export class RunSession {
   /** What there is to tell about the place. */
   notes: readonly string[] = [];
   /** The function's name in file names, where the folder holds runs of several. */
@@ -78,12 +78,12 @@ export class RunFolder {
   readonly usages = new CallUsages();
   /** What is on disk, whole, of each call that is done; by position. */
   readonly done = new Map<number, WrittenResult>();
-  readonly #opened: Opened;
+  readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
   readonly #errors: ErrorFiles;
-  readonly #stored: StoredRun;
+  readonly #runFile: RunFileWriter;
   readonly #shown: Set<string>;
-  #accepted: AcceptedRun | undefined;
+  #accepted: AcceptedPlan | undefined;
   readonly #failures = new FailuresFile();
   #where: SessionFacts | undefined;
   /** The arguments of all calls, where they are known in advance. */
@@ -91,20 +91,20 @@ export class RunFolder {
   /** Of inputs that come only when they are read. */
   readonly #taken: TakenArguments | undefined;
 
-  private constructor(opened: Opened) {
-    const { map, run, attributes } = opened;
-    const { known, state, kept } = run;
-    const { calls } = known;
-    const { runId, code, fsync, seed = 0 } = known.run;
-    this.#opened = opened;
+  private constructor(setup: SessionSetup) {
+    const { map, run, attributes } = setup;
+    const { storedRun, state, kept } = run;
+    const { calls } = storedRun;
+    const { runId, code, fsync, seed = 0 } = storedRun.run;
+    this.#setup = setup;
     this.isNew = run.isNew;
     this.session = 1 + state.journal.sessions;
     this.found = kept.size;
-    this.files = opened.files;
-    this.#stored = new StoredRun(known, opened.warnings, run.owner);
+    this.files = setup.files;
+    this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shown = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
-    this.#errors = new ErrorFiles(known, opened.errorFiles, run.owner);
+    this.#errors = new ErrorFiles(storedRun, setup.errorFiles, run.owner);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
       this.done.set(at, written);
@@ -113,7 +113,7 @@ export class RunFolder {
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
     const inputs = argumentColumns(map.inputs);
-    const taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
+    const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done } = this;
     this.#columns = inputs;
     this.#taken = taken;
@@ -127,19 +127,22 @@ export class RunFolder {
    * @throws OutputExistsError if there are results without records; RunInUseError, InputsChangedError,
    *   CodeChangedError, FunctionShipError; ArgumentError, Hdf5Error for attributes that cannot be stored
    */
-  static async open(plan: MapPlan, hashElsewhere: HashFiles = hashHere): Promise<RunFolder> {
-    const { outputDir, cleanupThresholdDays, advice } = plan.options;
-    const named = await mapOnDisk(plan, hashElsewhere);
-    const own = ownAttributes(plan.fn, plan.inputs, plan.options);
+  static async open(
+    definition: MapDefinition,
+    hashElsewhere: HashFiles = hashHere,
+  ): Promise<RunSession> {
+    const { outputDir, cleanupThresholdDays, advice } = definition.options;
+    const named = await mapOnDisk(definition, hashElsewhere);
+    const own = ownAttributes(definition.fn, definition.inputs, definition.options);
     const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
     const place = await makeRunFolder(outputDir);
     const map = { ...named, folder: place };
-    const starting = sessionStart(plan.coordinator?.command);
-    let run: OpenRun | undefined;
-    let folder: RunFolder | undefined;
+    const starting = sessionStart(definition.coordinator?.command);
+    let run: OwnedRun | undefined;
+    let folder: RunSession | undefined;
     try {
       run = await openRun(map);
-      folder = new RunFolder(await gatherOpened(map, run, { start: await starting, own }));
+      folder = new RunSession(await readSessionSetup(map, run, { start: await starting, own }));
       folder.notes = notes;
       // A new run has nothing to lose, and can be looked at while it waits for its cluster.
       if (run.isNew) await folder.accept();
@@ -157,28 +160,32 @@ export class RunFolder {
   async accept(): Promise<void> {
     if (this.#accepted !== undefined) return;
     await this.#run.owner.refresh();
-    const { known } = this.#run;
-    const { frames } = await encodeValue(this.#opened.attributes);
+    const { storedRun } = this.#run;
+    const { frames } = await encodeValue(this.#setup.attributes);
     const after = this.#acceptRun();
-    await writeFrames(known.paths.attributes, frames, { replace: true, after });
-    if (this.#columns) await recordColumns(known, this.#columns);
+    await writeFrames(storedRun.paths.attributes, frames, { replace: true, after });
+    if (this.#columns) await recordColumns(storedRun, this.#columns);
   }
 
   async #acceptRun(): Promise<void> {
-    const { known, kept } = this.#run;
-    this.#accepted = await acceptRun(this.#run, { ...known, run: this.#stored.run }, this.files);
-    this.#watch.add(known.paths.payload);
+    const { storedRun, kept } = this.#run;
+    this.#accepted = await acceptRun(
+      this.#run,
+      { ...storedRun, run: this.#runFile.run },
+      this.files,
+    );
+    this.#watch.add(storedRun.paths.payload);
     // Those that were written back from the container have other checksums.
     for (const at of kept.keys()) {
-      const result = this.#accepted.results.get(taskIdAt(known.calls, at)) as StoredResult;
+      const result = this.#accepted.results.get(taskIdAt(storedRun.calls, at)) as StoredResult;
       this.done.set(at, result.written);
     }
   }
 
   /** @throws NoRunError, FunctionShipError unless a coordinator could make the map again from its records */
   async checkRestorable(): Promise<void> {
-    const { planned, known } = this.#run;
-    if (planned !== undefined) await checkRestorable(planned, known);
+    const { planned, storedRun } = this.#run;
+    if (planned !== undefined) await checkRestorable(planned, storedRun);
   }
 
   /** The size of its inputs as they are stored; 0 for a coordinator. */
@@ -187,55 +194,55 @@ export class RunFolder {
   }
 
   get hasStoredInputs(): boolean {
-    return this.#run.known.run.inputs.stored;
+    return this.#run.storedRun.run.inputs.stored;
   }
 
   /** The plan in words, if an update was asked for. */
   get planLines(): readonly string[] {
-    const { map, run } = this.#opened;
+    const { map, run } = this.#setup;
     const { update, redo } = map.options.resume ?? {};
     if (!run.planned || !(update || redo)) return [];
-    return planReport(map, run.planned.compared, run.known.run).lines;
+    return planReport(map, run.planned.compared, run.storedRun.run).lines;
   }
 
   /** What makes the results doubtful, and what was wrong with their files; each only once. */
   takeWarnings(): string[] {
-    const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#opened.map, this.#run)];
-    const all = [...warningsOf(this.#stored.run), ...notes, ...this.#run.sizeNotes];
+    const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#setup.map, this.#run)];
+    const all = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeNotes];
     return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
   }
 
   /** Warnings about habits from batch scripts in the code. */
   get habits(): readonly string[] {
-    return this.#opened.habits;
+    return this.#setup.habits;
   }
 
   /** Stores a warning about the calls of this session, which has been shown. */
   warn(text: string): void {
     this.#shown.add(text);
-    this.#stored.warn(text);
+    this.#runFile.warn(text);
   }
 
   /** Stores why calls wait or have stopped, in place of the reason before. The next plan drops it. */
   explain(text: string | undefined): void {
     if (text !== undefined) this.#shown.add(text);
-    this.#stored.replaceWarnings("session", text === undefined ? [] : [text]);
+    this.#runFile.replaceWarnings("session", text === undefined ? [] : [text]);
   }
 
   get calls(): CallList {
-    return this.#run.known.calls;
+    return this.#run.storedRun.calls;
   }
 
-  get #run(): OpenRun {
-    return this.#opened.run;
+  get #run(): OwnedRun {
+    return this.#setup.run;
   }
 
   get #journal(): Journal {
-    return (this.#accepted as AcceptedRun).journal;
+    return (this.#accepted as AcceptedPlan).journal;
   }
 
   get paths(): RunPaths {
-    return this.#run.known.paths;
+    return this.#run.storedRun.paths;
   }
 
   /** The container had all results when the run was opened: the files of the calls may be gone. */
@@ -253,7 +260,7 @@ export class RunFolder {
 
   /** What workers must know to store results. */
   get job(): StorePlace & Pick<CallJob, "run"> {
-    const { rules, run: file, paths } = this.#run.known;
+    const { rules, run: file, paths } = this.#run.storedRun;
     const { origin } = this;
     const run = { run: paths.run, runId: origin.runId };
     return {
@@ -280,7 +287,7 @@ export class RunFolder {
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
     const sign = { run: paths.run, runId: this.origin.runId, payload };
     // The workers of an earlier coordinator have answered already, and are busy.
-    const isTakeOver = session > (this.#opened.map.coordinator?.session ?? session) + 1;
+    const isTakeOver = session > (this.#setup.map.coordinator?.session ?? session) + 1;
     const views = client && !isTakeOver ? await askWhoSees(client, sign) : undefined;
     // A new run makes its container meanwhile, since that can be undone.
     if (!isNew) await views?.checked;
@@ -301,22 +308,10 @@ export class RunFolder {
 
   /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
   finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
-    const { codeHash, isRows, small, content, packed, ...result } = written;
-    const code = codeHash ?? this.origin.codeHash;
-    const { ms, ...where } = facts;
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
-    const { revision = 0 } = this.#run.known.run;
-    const entry = {
-      state: "done",
-      i,
-      ...result,
-      t: Date.now(),
-      ...where,
-      code,
-      revision,
-      ms,
-    } as const;
+    const { revision = 0 } = this.#run.storedRun.run;
+    const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, facts);
     const olderParts = this.#accepted?.results.get(i)?.written.apart ?? [];
     if (paths.written === paths.payload) this.#journal.add(entry);
     else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });
@@ -327,10 +322,7 @@ export class RunFolder {
 
   /** A call failed for good. */
   failed(failure: MapFailure): void {
-    const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
-    const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
-    const where = { attempt: failure.attempts, worker, host, job, code: this.origin.codeHash, ms };
-    this.#journal.add({ state: "failed", i, ...why, ...where });
+    this.#journal.add(failedEntry(failure, this.origin.codeHash));
     this.#errors.keep(failure);
     this.#failures.add(failure);
     // That the folder is gone may be the reason, and then the other calls need not be tried.
@@ -345,7 +337,7 @@ export class RunFolder {
 
   /** How a call has fared under the earlier coordinators of a detached run: one that failed is not made again. */
   setback(index: number) {
-    const since = this.#opened.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
+    const since = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
     const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
     if (entry === undefined || entry.session < since) return undefined;
     if (entry.state === "failed") return this.#errors.recall(entry);
@@ -367,7 +359,7 @@ export class RunFolder {
 
   /** Path of one result. */
   path({ file, shapes }: WrittenResult): string {
-    if (this.#run.known.rules.kind === "packed") return this.paths.container;
+    if (this.#run.storedRun.rules.kind === "packed") return this.paths.container;
     const isInside = this.container.replacesFiles || this.isInside;
     return isInside && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
   }
@@ -380,11 +372,11 @@ export class RunFolder {
    * @param options - `goesOn`: calls that were cancelled may end all the same
    */
   async close(
-    outcome: RunOutcome,
+    outcome: SessionOutcome,
     count: number,
     { goesOn = false }: { readonly goesOn?: boolean } = {},
   ): Promise<void> {
-    const { kind = "files" } = this.#run.known.rules;
+    const { kind = "files" } = this.#run.storedRun.rules;
     let isAllInside = false;
     await this.#watch.lookNow();
     try {
@@ -392,7 +384,9 @@ export class RunFolder {
         await this.accept();
         // Only a container has to list late results; without one their files are enough.
         if (goesOn && (kind === "files" || kind === "packed")) {
-          await collectLateResults(this.#run.known, this.done, (i, late) => this.finished(i, late));
+          await collectLateResults(this.#run.storedRun, this.done, (i, late) =>
+            this.finished(i, late),
+          );
         }
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
         // The files of the calls have everything, and one file for all is not worth much before its end.
@@ -407,18 +401,22 @@ export class RunFolder {
 
   /** Says what has changed while calls ran, and drops an older container that is no longer the only copy. */
   async #reviewFiles(how: { readonly waits: boolean }): Promise<void> {
-    const { known, kept } = this.#run;
-    const made = { revision: known.run.revision ?? 0, codeHash: this.origin.codeHash, endedMs: 0 };
+    const { storedRun, kept } = this.#run;
+    const made = {
+      revision: storedRun.run.revision ?? 0,
+      codeHash: this.origin.codeHash,
+      endedMs: 0,
+    };
     const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? made]));
     const warnings = await this.files.end(results, how);
     if (warnings === undefined) await this.files.save();
-    else this.#stored.replaceWarnings("files", warnings);
+    else this.#runFile.replaceWarnings("files", warnings);
     const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
     if (path === undefined) return;
-    const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(known.calls, at)));
+    const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
     if (ids.every((id) => isBack.has(id))) await cleanUp(path);
     else
-      this.#stored.warn(
+      this.#runFile.warn(
         `the files of some results are gone: ${basename(path)} has what is left of them`,
       );
   }
@@ -428,7 +426,8 @@ export class RunFolder {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
     const isAllInside = await this.container.finish(calls);
     const isRewritten = !this.#run.isInside && !this.#run.isSettled;
-    if (isRewritten && isAllInside && this.container.replacesFiles) await this.#stored.markTidied();
+    if (isRewritten && isAllInside && this.container.replacesFiles)
+      await this.#runFile.markTidied();
     await this.#failures.write(this.paths, calls);
     return isAllInside;
   }
@@ -442,7 +441,7 @@ export class RunFolder {
     await this.#letGo("detached");
   }
 
-  async #letGo(outcome: RunOutcome | "detached", dropsFiles = false): Promise<void> {
+  async #letGo(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
     const { paths } = this;
     const { owner } = this.#run;
     const journal = this.#accepted?.journal;
@@ -460,10 +459,10 @@ export class RunFolder {
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
       }
       journal.add({ state: "ended", t: Date.now(), outcome });
-      const synced = Promise.all([journal.sync(), this.#errors.written(), this.#stored.written()]);
+      const synced = Promise.all([journal.sync(), this.#errors.written(), this.#runFile.written()]);
       await this.#writeProvenance({ ended: new Date().toISOString(), outcome }, synced);
       // While the run is still ours: the next update links to these files. Those that stay do no harm.
-      if (dropsFiles) await dropCopied(this.#run.known, { withRemoved: false }).catch(() => 0);
+      if (dropsFiles) await dropCopied(this.#run.storedRun, { withRemoved: false }).catch(() => 0);
     } finally {
       await journal?.close();
       // Whatever went wrong, such as a full disk: whoever goes on with the run is not to wait.
@@ -479,18 +478,8 @@ export class RunFolder {
   }
 
   async #writeProvenance(end: { ended?: string; outcome?: string } = {}, after?: Promise<unknown>) {
-    const { session } = this;
-    const { client, signal, attributes, inputWarnings, ...options } = this.#opened.map.options;
-    const record = {
-      session,
-      start: this.#opened.start,
-      where: this.#where,
-      options,
-      codeHash: this.origin.codeHash,
-      found: this.found,
-      calls: this.#journal.summary,
-      ...end,
-    };
-    await writeProvenance(this.#run.known, record, after);
+    const { session, found, origin } = this;
+    const progress = { codeHash: origin.codeHash, found, calls: this.#journal.summary, ...end };
+    await recordSession(this.#setup, { session, where: this.#where, ...progress }, after);
   }
 }

@@ -32,16 +32,16 @@ import { type CallKilledError, errorCodeOf, type MapFailure } from "../errors/ma
 import { differInSize } from "../inputs/call-requests.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
-import type { MapPlan } from "../options/compute-options.js";
+import type { MapDefinition } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { adviseReader } from "../report/advice.js";
 import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
-import type { RunningReport } from "../report/run-report.js";
+import type { MapReportBuilder } from "../report/run-report.js";
 import { type ShownArguments, shownArgumentsOf } from "../report/shown-arguments.js";
 import { inWordsOfMap } from "../report/value-path.js";
-import type { RunFolder } from "../session/run-folder.js";
+import type { RunSession } from "../session/run-session.js";
 import { placeCalls } from "./call-placement.js";
 import { JobSender } from "./job-sender.js";
 import {
@@ -57,17 +57,17 @@ import { watchEdits } from "./script-edits.js";
 import { TaskSender } from "./task-sender.js";
 
 interface RunParts {
-  readonly plan: MapPlan;
+  readonly definition: MapDefinition;
   readonly rules: MapRules;
-  readonly report: RunningReport;
+  readonly report: MapReportBuilder;
   readonly printer: RunPrinter;
-  readonly folder: RunFolder | undefined;
+  readonly folder: RunSession | undefined;
   /** Values come as Python has pickled them. */
   readonly isPickled: boolean;
   readonly onResults: (results: readonly object[]) => void;
 }
 
-export class RunCalls {
+export class CallDispatcher {
   /** A call was sent or handed out, so the run's folder has to stay. */
   hasBegun = false;
   /** What the keys of its tasks have in common, once calls are made. */
@@ -77,11 +77,11 @@ export class RunCalls {
   readonly usages: CallUsages;
   /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
   readonly #told = new Set<string>();
-  readonly #plan: MapPlan;
+  readonly #definition: MapDefinition;
   readonly #rules: MapRules;
-  readonly #report: RunningReport;
+  readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
-  readonly #folder: RunFolder | undefined;
+  readonly #folder: RunSession | undefined;
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
   /** Own values of the calls on their way. */
@@ -95,7 +95,7 @@ export class RunCalls {
   #diskFull: DiskFullError | undefined;
 
   constructor(parts: RunParts) {
-    this.#plan = parts.plan;
+    this.#definition = parts.definition;
     this.#rules = parts.rules;
     this.#report = parts.report;
     this.#printer = parts.printer;
@@ -112,14 +112,14 @@ export class RunCalls {
 
   /** What the calls have used, and what to ask for next time. */
   get advice(): string | undefined {
-    const { options, inputs } = this.#plan;
+    const { options, inputs } = this.#definition;
     return requestAdvice(this.usages, options, inputs.requests, this.#folder?.calls);
   }
 
   /** Of a call that has not ended, by its number; else undefined. */
   argumentsOf(taskId: number): ShownArguments | undefined {
     const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return ownArgs && shownArgumentsOf(this.#plan, ownArgs);
+    return ownArgs && shownArgumentsOf(this.#definition, ownArgs);
   }
 
   /** Hands out what the folder has from earlier sessions, in place of making any call. */
@@ -139,9 +139,9 @@ export class RunCalls {
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#taskFor(client, signal);
     this.mapId = mapOfKey(task.prefix);
-    const source = this.#plan.inputs.open();
+    const source = this.#definition.inputs.open();
     // A task has one size and one time limit.
-    const rules = this.#plan.inputs.requests ? { ...this.#rules, alone: true } : this.#rules;
+    const rules = this.#definition.inputs.requests ? { ...this.#rules, alone: true } : this.#rules;
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
@@ -187,13 +187,13 @@ export class RunCalls {
 
   /** @throws NoClusterError if a call fits on no worker */
   async #taskFor(client: Client | undefined, signal: AbortSignal): Promise<MapTask> {
-    const task = await taskOfMap(this.#plan, this.#folder);
+    const task = await taskOfMap(this.#definition, this.#folder);
     // Batch jobs of the map's own are sized for their calls.
-    if (!client || this.ownJobs || !differInSize(this.#plan.inputs.requests)) return task;
+    if (!client || this.ownJobs || !differInSize(this.#definition.inputs.requests)) return task;
     const onWaiting = () => this.#tellOfMissing(null);
     const placing = { client, task, done: this.#folder?.done, signal, onWaiting };
     try {
-      return { ...task, optionsOf: await placeCalls(this.#plan, placing) };
+      return { ...task, optionsOf: await placeCalls(this.#definition, placing) };
     } catch (error) {
       // The core ends a cancelled map before it sends anything.
       if (signal.aborted) return task;
@@ -216,7 +216,7 @@ export class RunCalls {
 
   #stopForEdit(path: string): void {
     this.#edited ??= new ScriptEditedError(path);
-    adviseReader(this.#edited, this.#plan.options.advice);
+    adviseReader(this.#edited, this.#definition.options.advice);
     this.#loop?.post({ type: "cancel" });
   }
 
@@ -256,7 +256,7 @@ export class RunCalls {
     };
     const onLog = (index: number, text: string) => {
       // In a packed run, Dask's workers send back what a call printed even if it is not to be shown.
-      const { verbose, progress } = this.#plan.options;
+      const { verbose, progress } = this.#definition.options;
       if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
     };
     const onMissing = (language: string | null) => this.#tellOfMissing(language);
@@ -264,14 +264,18 @@ export class RunCalls {
     const listener = { onEvent, onLog, onWarning, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);
     if (this.ownJobs === undefined) return new TaskSender(client, task, listener);
-    const run = { plan: this.#plan, done: this.#folder?.done, killedBefore: this.#killedBefore() };
+    const run = {
+      definition: this.#definition,
+      done: this.#folder?.done,
+      killedBefore: this.#killedBefore(),
+    };
     return new JobSender(client, run, task, listener);
   }
 
   /** The call that has exhausted the memory of the last coordinator's job, if no other was running there. */
   #killedBefore(): number | undefined {
     const folder = this.#folder;
-    const { taskIds = [] } = this.#plan.coordinator?.memoryKill ?? {};
+    const { taskIds = [] } = this.#definition.coordinator?.memoryKill ?? {};
     const open = taskIds
       .map((id) => folder?.calls.ids?.indexOf(id) ?? id)
       .filter((index) => !folder?.done.has(index) && !("error" in (folder?.setback(index) ?? {})));
@@ -280,7 +284,7 @@ export class RunCalls {
 
   #tellOfMissing(language: string | null): void {
     const worker = language === null ? "worker" : `${language} worker`;
-    const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
+    const own = spellingFor(this.#definition.options.advice)("python: true", "--python python3");
     const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
     const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
     this.#printer.say(text, "WARNING");
@@ -309,9 +313,9 @@ export class RunCalls {
     if (errorCodeOf(error) === "CALL_KILLED") {
       this.#tellOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
     } else if (isOutOfMemory(error)) {
-      const spell = spellingFor(this.#plan.options.advice);
+      const spell = spellingFor(this.#definition.options.advice);
       const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
-      const setting = memorySetting(this.#plan.inputs, index, spell);
+      const setting = memorySetting(this.#definition.inputs, index, spell);
       const text = `was killed, probably out of memory: raise ${setting}${ceiling}`;
       this.#tellOnce("memory", index, text);
     }
@@ -368,7 +372,7 @@ export class RunCalls {
     this.#onResults(results);
     this.#printer.update();
     const { done, failed, resumed, total } = this.#report;
-    this.#plan.options.onProgress?.({ done: done + failed, failed, resumed, total });
+    this.#definition.options.onProgress?.({ done: done + failed, failed, resumed, total });
   }
 
   /** The own values of a call, for the last time. */
@@ -376,13 +380,14 @@ export class RunCalls {
     const ownArgs = this.#ownArgs.get(index);
     this.#ownArgs.delete(index);
     if (ownArgs !== undefined)
-      this.#folder?.take(index, () => allArguments(this.#plan.inputs, ownArgs));
+      this.#folder?.take(index, () => allArguments(this.#definition.inputs, ownArgs));
     return ownArgs;
   }
 
   #failed({ index, attempts, payload }: Outcome): object {
     const ownArgs = this.#letGo(index);
-    const shown = ownArgs === undefined ? { args: [] } : shownArgumentsOf(this.#plan, ownArgs);
+    const shown =
+      ownArgs === undefined ? { args: [] } : shownArgumentsOf(this.#definition, ownArgs);
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = {
       index,
@@ -391,7 +396,7 @@ export class RunCalls {
       attempts,
       ...(payload as FailedCall),
     };
-    adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
+    adviseReader(inWordsOfMap(failure.error, this.#definition), this.#definition.options.advice);
     this.#tellOfKill(failure);
     const { name, message } = failure.error;
     this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
@@ -420,7 +425,7 @@ export class RunCalls {
     const facts = { index, status: "done", attempts, durationMs };
     if (usage && usage !== "found")
       this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
-    if (this.#plan.options.output === "none") return facts;
+    if (this.#definition.options.output === "none") return facts;
     return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
   }
 }

@@ -1,0 +1,35 @@
+// Buffers the outcomes of a map's calls until the user's loop takes them. The core of the map limits
+// how many can wait here.
+
+export class OutcomeQueue<T> {
+  readonly #batches: (readonly T[])[] = [];
+  /** Set once no more outcomes will come. An error is thrown after the last outcome. */
+  #ended: { readonly error?: unknown } | undefined;
+  #wake = () => {};
+
+  push(batch: readonly T[]): void {
+    this.#batches.push(batch);
+    this.#wake();
+  }
+
+  end(how: { readonly error?: unknown }): void {
+    this.#ended = how;
+    this.#wake();
+  }
+
+  /** Yields the outcomes one by one, and calls `onTaken` for each. There may be only one reader. */
+  async *read(onTaken: () => void): AsyncGenerator<T, undefined> {
+    for (;;) {
+      for (const outcome of this.#batches.splice(0).flat()) {
+        onTaken();
+        yield outcome;
+      }
+      if (this.#batches.length > 0) continue;
+      if (this.#ended !== undefined) break;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if ("error" in this.#ended) throw this.#ended.error;
+  }
+}
