@@ -45,20 +45,28 @@ function handOverTerminal(): AbortSignal {
   return stop.signal;
 }
 
+/** Importing the package registers the batch systems, which every command that starts or inspects a run needs. */
+async function registerBatchSystems(): Promise<void> {
+  await import("@acme/jobqueue");
+}
+
 const actions: Actions = {
   async map(target, flags) {
     await heedNohup();
+    await registerBatchSystems();
     const { mapCommand } = await import("./map-command.js");
     give(await mapCommand(target, flags));
   },
 
   async resume(folder, flags) {
     await heedNohup();
+    await registerBatchSystems();
     const { resumeCommand } = await import("./map-command.js");
     give(await resumeCommand(folder, flags));
   },
 
   async results(folder, flags) {
+    await registerBatchSystems();
     const { exitCodeAtEnd, resultsCommand } = await import("./results-report.js");
     const { printRows } = await import("./results-rows.js");
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
@@ -69,6 +77,7 @@ const actions: Actions = {
   },
 
   async cancel(folder, { name }) {
+    await registerBatchSystems();
     const { cancelRun } = await import("@acme/client");
     const { detached, done, calls } = await cancelRun(folder, { name });
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
@@ -77,12 +86,14 @@ const actions: Actions = {
   },
 
   async log(folder, call, flags) {
+    await registerBatchSystems();
     const { logCommand } = await import("./call-commands.js");
     await logCommand(folder, call, flags);
   },
 
   async debug(folder, call, flags) {
     await heedNohup();
+    await registerBatchSystems();
     const { debugCommand } = await import("./call-commands.js");
     const exitCode = await debugCommand(folder, call, flags, handOverTerminal);
     // The function may have left timers or sockets open.
@@ -90,6 +101,7 @@ const actions: Actions = {
   },
 
   async runs({ json, all }) {
+    await registerBatchSystems();
     const { listRuns } = await import("@acme/client");
     const { commandText } = await import("@acme/runtime");
     const { runsText } = await import("./run-list.js");
@@ -114,17 +126,20 @@ const actions: Actions = {
   },
 
   async list(flags) {
+    await registerBatchSystems();
     const { listCommand } = await import("./cluster-commands.js");
     await listCommand(flags);
   },
 
   async status(name, flags) {
+    await registerBatchSystems();
     const { statusCommand } = await import("./cluster-commands.js");
     await statusCommand(name, flags);
   },
 
   async top(name, flags) {
     await heedNohup();
+    await registerBatchSystems();
     const { topCommand } = await import("./cluster-commands.js");
     await topCommand(name, flags, stoppedBySignals);
   },
