@@ -1,5 +1,5 @@
-// Prints what packing and unpacking cost per message, beside msgpackr with dask's settings (which
-// checks nothing), and what framing costs. Run after a build: node packages/protocol/bench/wire-codec.js
+// Measures the cost per message of encoding, decoding and framing. The baseline is msgpackr with Dask's
+// settings, which does no validation. Run after a build: node packages/protocol/bench/wire-codec.js
 import { Packr, Unpackr } from "msgpackr";
 import { decodeMessage, encodeMessage, FrameParser, frameHeader, Pickled } from "../dist/index.js";
 

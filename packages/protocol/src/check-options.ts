@@ -1,9 +1,8 @@
-// Checks the options of a public function before it does anything.
-// Knows only those that mean the same everywhere.
+// Validates the option names of a public function, and the values of the options common to all functions.
 import { unknownOption } from "@acme/runtime/text";
 import { ArgumentError, wrongArgument } from "./errors.js";
 
-/** Options that mean the same wherever they are. */
+/** Options that have the same meaning in every function. */
 interface CommonOptions {
   readonly timeoutMs?: unknown;
   readonly signal?: unknown;
@@ -11,9 +10,9 @@ interface CommonOptions {
 }
 
 /**
- * Checks the options of a function or a method, before it does anything.
+ * Validates the options of a function or method. Call this before doing any work.
  *
- * @param names - of all that there are
+ * @param names - the names of all valid options
  * @throws ArgumentError
  * @example
  * ```ts

@@ -1,6 +1,6 @@
-// What the dashboard is told: the answers of the scheduler's HTTP server, and the same in one object for
-// a report that opens without a scheduler. Plain JSON, in a form that the page draws without looking
-// anything up. Bounded by whoever makes it, and each list says how much it left out.
+// Types of the JSON responses that the scheduler's HTTP server sends to the dashboard, and of the recording
+// embedded in a standalone report. The page can draw them without further lookups. The scheduler limits the
+// length of each list, and reports how much it omitted.
 
 export {
   type ArrayPreview,
@@ -13,37 +13,37 @@ export {
   type ResultsPage,
 } from "./results-page.js";
 
-/** Numbers of tasks by state, by dask's names. */
+/** Task counts, keyed by Dask's state names. */
 export type StateCounts = Readonly<Record<string, number>>;
 
 const openStates = ["waiting", "no-worker", "queued", "processing"];
 
-/** Tasks that neither have a result nor failed. */
+/** Counts the tasks that have neither finished nor failed. */
 export const openTasks = (states: StateCounts): number =>
   openStates.reduce((sum, state) => sum + (states[state] ?? 0), 0);
 
-/** `/status.json`: once a second. */
+/** The response of `/status.json`, which the page polls once a second. */
 export interface Status {
   readonly id: string;
   readonly atMs: number;
   readonly startedMs: number;
   readonly clients: number;
   readonly threads: number;
-  /** Threads that have a task now: the sum over all workers. */
+  /** The number of threads running a task, across all workers. */
   readonly busyThreads: number;
   readonly workerCount: number;
   readonly functionCount: number;
   /** Tasks that the scheduler knows now. */
   readonly tasks: StateCounts;
-  /** Tasks that ended since the start, forgotten or not. */
+  /** Tasks that have ended since the scheduler started, including forgotten tasks. */
   readonly ended: { readonly finished: number; readonly erred: number };
-  /** The same for people. Schedulers of earlier releases tell none of the next three. */
+  /** The counts shown to users. Older schedulers omit this field and the next two. */
   readonly totals?: Totals;
-  /** Of the functions that ended last, counted in the same way. */
+  /** Totals per function, for the functions that ended most recently. */
   readonly outcomes?: readonly (Pick<Totals, "done" | "failed"> & { readonly name: string })[];
-  /** What has been running longest, longest first. */
+  /** The longest-running tasks, longest first. */
   readonly longest?: readonly LongRun[];
-  /** Until all known tasks have ended; null: durations are not known, or an overdue task decides. */
+  /** Estimated time until all tasks end. Null if it depends on unknown durations or an overdue task. */
   readonly timeLeftMs: number | null;
   /** Sums over all workers, whether listed or not; the limit is null if a worker has none. */
   readonly memory: {
@@ -52,7 +52,7 @@ export interface Status {
     readonly spilledBytes: number;
     readonly limitBytes: number | null;
   };
-  /** Time inside the scheduler's steps since the start, and its longest step. */
+  /** Total time spent in scheduler steps, and the duration of the longest step. */
   readonly loop: { readonly busyMs: number; readonly longestStepMs: number };
   readonly functions: readonly FunctionStatus[];
   readonly workers: readonly WorkerStatus[];
@@ -62,46 +62,46 @@ export interface Status {
   readonly notices: readonly Notice[];
 }
 
-/** Work as users submitted it: a map counts by its calls, however many tasks make them. */
+/** Counts of work as users submitted it. For a map, calls are counted instead of tasks. */
 export interface Totals {
   readonly done: number;
   readonly failed: number;
-  /** Of the failed ones, tasks that never ran since an input failed. */
+  /** The failed tasks that never ran because a dependency failed. */
   readonly skipped: number;
   readonly open: number;
 }
 
-/** The totals of a status, which every view shows. */
+/** Returns the totals that every view shows, deriving them if the scheduler sent none. */
 export const totalsOf = ({ totals, ended, tasks }: Status): Totals =>
   totals ?? { done: ended.finished, failed: ended.erred, skipped: 0, open: openTasks(tasks) };
 
-/** A task that runs, or the call of a map that it is at. */
+/** A running task, or the map call that the task is currently executing. */
 export interface LongRun {
   readonly key: string;
   readonly function: string;
-  /** Number of the call; null: it is none of a map, or its worker does not tell which it is. */
+  /** The call number. Null if this is not a map task, or its worker does not report the call. */
   readonly call: number | null;
-  /** Null: its program has not told them. */
+  /** The call's inputs, or null if the client has not reported them. */
   readonly inputs: string | null;
   readonly worker: string;
   readonly runningMs: number;
-  /** Average of its function; null as long as no run has ended. */
+  /** The function's average duration, or null until one of its tasks has ended. */
   readonly usualMs: number | null;
-  /** It has taken far longer than that. */
+  /** True if the task has run far longer than `usualMs`. */
   readonly isOverdue: boolean;
 }
 
-/** While a map of the function runs, `made`, `failed` and `open` count as {@link Totals} do. */
+/** One function's tasks. During a map, `made`, `failed` and `open` count calls, like {@link Totals}. */
 export interface FunctionStatus {
   readonly name: string;
   readonly states: StateCounts;
-  /** Tasks made since the function last had none. */
+  /** Tasks created since the function last had no tasks. */
   readonly made: number;
-  /** Of these, tasks that failed; one that is tried again and fails again counts again. */
+  /** Failures among the created tasks. A retried task counts each time it fails. */
   readonly failed: number;
-  /** Of these, tasks that neither have a result nor failed, and are still wanted. */
+  /** Created tasks that are still wanted and have neither finished nor failed. */
   readonly open: number;
-  /** Average of one run; null as long as none has ended. */
+  /** The average task duration, or null until a task has ended. */
   readonly durationMs: number | null;
 }
 
@@ -110,11 +110,11 @@ export interface WorkerStatus {
   readonly name: string;
   readonly status: string;
   readonly threads: number;
-  /** Tasks given to it, and what it says of them itself. */
+  /** Tasks assigned to the worker. The next two counts are reported by the worker itself. */
   readonly processing: number;
   readonly executing: number;
   readonly ready: number;
-  /** Of the worker and the processes that its tasks start; null as long as it has not said. */
+  /** CPU usage of the worker and its tasks' child processes. Null until first reported. */
   readonly cpuPercent: number | null;
   readonly memoryBytes: number | null;
   readonly memoryLimitBytes: number | null;
@@ -123,7 +123,7 @@ export interface WorkerStatus {
   readonly lastSeenMs: number;
 }
 
-/** `/workers.json`: all of them, where `Status.workers` has only the first. */
+/** The response of `/workers.json`. Unlike `Status.workers`, this list is not truncated. */
 export interface Workers {
   readonly workers: readonly WorkerStatus[];
 }
@@ -135,35 +135,35 @@ export interface Notice {
   readonly text: string;
 }
 
-/** A `ParallelMap`, as the program tells of it: its calls are not always tasks of their own. */
+/** The progress of a `ParallelMap`. The client reports it, because one task may run many calls. */
 export interface MapStatus {
   readonly id: string;
   readonly name: string;
   readonly state: "running" | "done" | "failed" | "cancelled";
-  /** Null as long as the inputs have not ended. */
+  /** The total number of calls, or null while inputs are still being read. */
   readonly calls: number | null;
   readonly done: number;
   readonly failed: number;
   readonly startedMs: number;
   readonly endedMs: number | null;
-  /** Where the results are; null: only in the program. */
+  /** The results folder, or null if results are only kept in the client's memory. */
   readonly folder: string | null;
   readonly container: string | null;
-  /** The command line that makes a report of the results. Earlier releases tell none. */
+  /** The command that generates a results report. Older releases omit it. */
   readonly reportCommand?: string | null;
-  /** The first of those that failed for good. */
+  /** The first few calls that failed permanently. */
   readonly failures: readonly FailedCall[];
-  /** How often each {@link errorKind} came, in all calls. */
+  /** The number of occurrences of each {@link errorKind}, over all calls. */
   readonly kinds: readonly { readonly kind: string; readonly count: number }[];
 }
 
-/** An error without what differs from call to call: numbers, what stands in quotes, and paths. */
+/** Normalizes an error message for grouping, by replacing numbers, quoted text and paths. */
 export function errorKind(error: string): string {
   const line = error.trimStart().split("\n", 1)[0] as string;
   return (
     line
       .slice(0, kindChars)
-      // As Python writes errors: all of the message is in quotes.
+      // Python's repr of an error quotes the whole message, so unquote it first.
       .replace(/^([\w.]+)\((["'])(.*)\2\)$/, "$1: $3")
       .replace(/(["'`])(?:(?!\1).)*\1/g, "$1…$1")
       .replace(/(?:\/[\w.@-]+){2,}/g, "…")
@@ -171,7 +171,7 @@ export function errorKind(error: string): string {
   );
 }
 
-/** Fewer than anybody keeps of an error, so that all find the same kind. */
+/** Less than any length to which errors are truncated, so that truncation cannot change the kind. */
 const kindChars = 400;
 
 export interface FailedCall {
@@ -181,34 +181,31 @@ export interface FailedCall {
   readonly inputs: string;
   /** Address of the worker of the last attempt; empty if it is not known. */
   readonly worker: string;
-  /** The last that the call printed; `log` is the file with all of it. */
+  /** The end of the call's output. `log` is the file with the full output. */
   readonly output: string;
   readonly log: string | null;
 }
 
-/** A job of a batch system that runs workers, or will. */
+/** A queued or running batch job for workers. */
 export interface JobStatus {
-  /** The cluster that it belongs to. */
+  /** The cluster that submitted the job. */
   readonly cluster: string;
   readonly id: string;
   readonly name: string;
-  /** In the batch system's own words, with its reason where it waits. */
+  /** The state as the batch system names it. `reason` says why a queued job is waiting. */
   readonly state: string;
   readonly reason: string | null;
   readonly expectedStartMs: number | null;
   readonly workers: number;
 }
 
-/** `/history.json`: numbers over time. All columns are as long as `atMs`. */
+/** The response of `/history.json`: time series, each as long as `atMs`. */
 export interface History {
   readonly atMs: readonly number[];
   readonly columns: Readonly<Record<string, readonly number[]>>;
 }
 
-/**
- * What a bar of the task stream shows. `waiting`: the task has left its slot, and waits for tasks of its
- * own.
- */
+/** The kinds of bars in the task stream. `waiting` means that the task has seceded to wait for subtasks. */
 export const barKinds = [
   "compute",
   "failed",
@@ -222,41 +219,41 @@ export const barKinds = [
 export type BarKind = (typeof barKinds)[number];
 
 /**
- * `/timeline.json?epoch=&part=&most=`: who ran what when. A bar is one run, or a row of short runs. All bars that
- * end are in `parts`; the latest of each lane may still grow, and what runs now has not ended: both come
- * anew with each answer, and stand in parts of their own.
+ * The response of `/timeline.json?epoch=&part=&most=`: which thread ran which task, and when. A bar is one
+ * task run, or several consecutive short runs. Final bars are in `parts`. Bars that may still change are in
+ * `growing` and `running`, which are resent in every response.
  */
 export interface Timeline {
-  /** With another one than before, all bars are new: some were joined to make room. */
+  /** Changes when bars are merged to save space. The page must then replace all of its bars. */
   readonly epoch: number;
-  /** Times of bars count from here. */
+  /** Bar times are relative to this timestamp. */
   readonly startMs: number;
-  /** Shorter runs with a shorter gap between them are one bar, so that the whole history has room. */
+  /** Runs and gaps shorter than this are merged into one bar, so that the whole history fits. */
   readonly resolutionMs: number;
   readonly functions: readonly string[];
-  /** Place of the function whose tasks have submitted those of each function; null: a program did. */
+  /** For each function, the index of the function whose tasks submitted it, or null for a client. */
   readonly submitters: readonly (number | null)[];
   readonly lanes: readonly TimelineLane[];
   /**
-   * Those from the part that was asked for, of this epoch; all are full but the last, to which bars are
-   * added. One answer has at most {@link timelinePartsPerAnswer}: if so many came, ask for the next at once.
+   * This epoch's parts, starting at the requested index. Only the last can still gain bars. A response has
+   * at most {@link timelinePartsPerAnswer} parts; if it has that many, request the next immediately.
    */
   readonly parts: readonly TimelinePart[];
   /** The latest bar of each lane, if it may still grow: at most one for a lane. */
   readonly growing: readonly TimelinePart[];
-  /** What runs now, as workers have said last; its `count` is 0. At most one for a lane. */
+  /** The running tasks as last reported by workers, at most one per lane. Their `count` is 0. */
   readonly running: readonly TimelinePart[];
-  /** Exact sums of all runs, however they were joined. */
+  /** Exact totals of all runs, unaffected by the merging of bars. */
   readonly spent: readonly TimeSpent[];
-  /** Runs that are in no bar: there were too many workers. */
+  /** The number of runs that have no bar because there were too many workers. */
   readonly leftOut: number;
 }
 
 export const timelinePartsPerAnswer = 16;
 
-/** What all runs of one function come to, of one kind. */
+/** The total time that one function spent on one kind of activity. */
 export interface TimeSpent {
-  /** Place in `Timeline.functions`. */
+  /** Index into `Timeline.functions`. */
   readonly function: number;
   readonly kind: BarKind;
   readonly count: number;
@@ -267,15 +264,15 @@ export interface TimeSpent {
 export interface TimelineLane {
   readonly worker: string;
   /**
-   * From 0 on. −1: what the worker fetches, reads and writes beside its tasks. −2, −3, …: tasks that have
-   * left their thread, and wait for tasks of their own.
+   * Threads are numbered from 0. Lane −1 shows the worker's transfers and disk I/O. Lanes −2 and below show
+   * tasks that have seceded to wait for subtasks.
    */
   readonly thread: number;
 }
 
 export interface TimelinePart {
   readonly index: number;
-  /** How many bars it has. */
+  /** The number of bars. */
   readonly length: number;
   /** The memory of {@link BarColumns} in base64. */
   readonly bars: string;
@@ -283,23 +280,23 @@ export interface TimelinePart {
 
 const barsPerPart = 1024;
 
-/** So many bars, a column for each of their fields, in one piece of memory that is sent as it is. */
+/** A fixed number of bars, stored as one column per field in a buffer that is sent unchanged. */
 export class BarColumns {
   static readonly capacity = barsPerPart;
   static readonly bytes = barsPerPart * 33;
   readonly startMs: Float64Array;
   readonly durationMs: Float32Array;
-  /** Time in runs: less than the duration if there were gaps between them. */
+  /** Time spent running. Less than the duration if the merged runs had gaps between them. */
   readonly busyMs: Float32Array;
-  /** Place in `Timeline.lanes`. */
+  /** Index into `Timeline.lanes`. */
   readonly lane: Uint32Array;
-  /** Place in `Timeline.functions`; where short runs of several were joined, the one that took longest. */
+  /** Index into `Timeline.functions`. A merged bar has the function that took the most time. */
   readonly function: Uint32Array;
-  /** Runs in it. */
+  /** The number of runs in the bar. */
   readonly count: Uint32Array;
-  /** Of these, runs that failed. */
+  /** The number of failed runs in the bar. */
   readonly failed: Uint32Array;
-  /** Place in {@link barKinds}. */
+  /** Index into {@link barKinds}. */
   readonly kind: Uint8Array;
 
   readonly memory: ArrayBuffer;
@@ -318,14 +315,14 @@ export class BarColumns {
   }
 }
 
-/** `/failures.json`: tasks that failed, latest first; those of maps count by their calls instead. */
+/** The response of `/failures.json`: failed tasks, latest first. Maps report failed calls instead. */
 export interface Failures {
-  /** Since the start; more than are listed. */
+  /** All failures since the scheduler started, including those no longer listed. */
   readonly count: number;
   readonly failures: readonly Failure[];
   /** Failed calls of all maps since the start. */
   readonly callCount?: number;
-  /** With `?calls=all`: those that are kept, by the id of their map, in the order of their ends. */
+  /** The retained failed calls of each map, in the order they ended. Only sent with `?calls=all`. */
   readonly calls?: readonly { readonly map: string; readonly failures: readonly FailedCall[] }[];
 }
 
@@ -336,26 +333,26 @@ export interface Failure {
   readonly worker: string;
   readonly error: string;
   readonly traceback: string;
-  /** As text, shortened; null: its worker does not tell. */
+  /** The arguments as truncated text, or null if the worker does not report them. */
   readonly arguments: string | null;
 }
 
 /**
- * `/task.json?key=…`, or of a bar of the task stream: `?epoch=…&part=…&bar=…`; of one that grows or runs
- * `?epoch=…&growing=LANE` or `?epoch=…&running=LANE`.
+ * The response of `/task.json?key=…`. The task can also be selected by its bar in the task stream:
+ * `?epoch=…&part=…&bar=…`, `?epoch=…&growing=LANE` or `?epoch=…&running=LANE`.
  */
 export interface TaskDetails {
   readonly key: string;
   readonly function: string;
-  /** `forgotten`: nobody wants it any more. */
+  /** The task's state, which is `forgotten` once the task is no longer needed. */
   readonly state: string;
-  /** Why it is in this state, in a sentence, and what would change it. */
+  /** A sentence that explains why the task is in this state and what would change that. */
   readonly why: string;
   readonly workers: readonly string[];
   readonly resultBytes: number | null;
   readonly dependencies: RelatedTasks;
   readonly dependents: RelatedTasks;
-  /** What happened to it, oldest first. */
+  /** The task's history, oldest first. */
   readonly story: readonly Notice[];
   readonly failure: Failure | null;
 }
@@ -365,30 +362,30 @@ export interface RelatedTasks {
   readonly tasks: readonly { readonly key: string; readonly state: string }[];
 }
 
-/** `/worker.json?address=…`. */
+/** The response of `/worker.json?address=…`. */
 export interface WorkerDetails {
   readonly worker: WorkerStatus;
-  /** Why it has nothing to do; null: it has. */
+  /** Why the worker is idle, or null if it is busy. */
   readonly idle: string | null;
   readonly executing: RelatedTasks;
-  /** What it holds, by function, most bytes first. */
+  /** The worker's stored results, grouped by function, largest first. */
   readonly holds: readonly {
     readonly function: string;
     readonly count: number;
     readonly bytes: number;
   }[];
   readonly history: History;
-  /** Latest first; null: it does not answer. */
+  /** The worker's log, latest first. Null if the worker does not respond. */
   readonly log: readonly Notice[] | null;
 }
 
-/** `/graph.json`: tasks while there are few, else functions. */
+/** The response of `/graph.json`. Nodes are tasks in a small graph, and functions otherwise. */
 export interface GraphView {
   readonly of: "tasks" | "functions";
   readonly nodes: readonly GraphNode[];
-  /** Places of two nodes, the first needed by the second, and how many tasks say so. */
+  /** The node indices of a dependency and its dependent, and the number of tasks with that edge. */
   readonly edges: readonly (readonly [from: number, to: number, count: number])[];
-  /** Tasks that were looked at, of how many. */
+  /** The number of tasks examined, out of `total`. */
   readonly looked: number;
   readonly total: number;
 }
@@ -400,10 +397,10 @@ export interface GraphNode {
   readonly states: StateCounts;
 }
 
-/** `/profile.json?function=…&worker=…`: what functions did. Workers take samples while somebody asks. */
+/** The response of `/profile.json?function=…&worker=…`. Workers sample only while it is polled. */
 export interface Profile {
   readonly samples: number;
-  /** Of how many workers, since not each is asked in a large cluster. */
+  /** The number of workers sampled. In a large cluster, only some are. */
   readonly workers: number;
   readonly workerCount: number;
   readonly root: ProfileNode;
@@ -413,24 +410,24 @@ export interface ProfileNode {
   readonly name: string;
   readonly file: string;
   readonly line: number;
-  /** Samples in it and in what it called. */
+  /** Samples in this function and its callees. */
   readonly value: number;
   readonly children: readonly ProfileNode[];
 }
 
-/** All that a report shows, in the page itself. */
+/** The data embedded in a performance report. */
 export interface Recording {
   readonly title: string;
   readonly startMs: number;
   readonly stopMs: number;
-  /** What the program ran, where it is known. */
+  /** The source code that the client ran, if known. */
   readonly code: string;
   readonly status: Status;
   readonly allWorkers: Workers;
   readonly timeline: Timeline;
   readonly history: History;
   readonly failures: Failures;
-  /** Of tasks that failed, latest first, and of workers: so many as a report has room for. */
+  /** Failed tasks, latest first. This list and `workers` are truncated to fit the report. */
   readonly tasks: readonly TaskDetails[];
   readonly workers: readonly WorkerDetails[];
   readonly graph: GraphView;
@@ -438,9 +435,9 @@ export interface Recording {
   readonly events: readonly Notice[];
 }
 
-/** `/end.json`: answered once, when the scheduler shuts down and no other is expected in its place. */
+/** The response of `/end.json`, sent once when the scheduler shuts down without a successor. */
 export interface Ending extends Pick<Recording, "status" | "failures" | "history" | "events"> {
-  /** Null if it is long: sending it would delay the exit, and the page has nearly all of it. */
+  /** Null for a long timeline, which would delay the exit. The page already has nearly all of it. */
   readonly timeline: Timeline | null;
 }
 
@@ -451,15 +448,15 @@ const escapes: Readonly<Record<string, string>> = {
   '"': "&quot;",
 };
 
-/** For HTML, in which what people have written stays text. */
+/** Escapes text for use in HTML. */
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"]/g, (sign) => escapes[sign] as string);
 
 /**
- * A page that has everything in one file, with its title and data.
+ * Inserts a title and data into a self-contained HTML page.
  *
- * @param template - one that the dashboard's build makes
- * @param json - from `pageJson`
+ * @param template - a page produced by the dashboard's build
+ * @param json - the output of `pageJson`
  */
 export function filledPage(template: string, title: string, json: string): string {
   const start = template.indexOf("</title>");

@@ -1,7 +1,6 @@
-// The one base of all operating errors, the errors of the wire itself, checks of arguments, and the
-// error for broken promises of our own code.
-// Consumers tell errors apart by `code` through isAcmeError, never by instanceof alone:
-// two copies of this package, or two realms, may be loaded at once.
+// The base class of all operational errors, the wire errors, argument checks and assertions. Identify
+// errors by `code` with isAcmeError, never by instanceof alone, because two copies of this package or two
+// realms may be loaded at once.
 import { spellingFor, type Wording, worded } from "@acme/runtime/text";
 
 const brand: unique symbol = Symbol.for("acme.error") as never;
@@ -20,13 +19,13 @@ export abstract class AcmeError extends Error {
   /** Stable identifier of the kind of error. */
   abstract readonly code: string;
 
-  /** The message with the flags of `acme map` in place of options, if it names any. Not enumerable. */
+  /** The message with `acme map` flags in place of option names, if it has any. Not enumerable. */
   declare readonly shellMessage?: string;
-  /** @internal The same with the keywords of Python. */
+  /** @internal The message with Python keywords in place of option names. */
   declare readonly pythonMessage?: string;
 
   constructor(message: Wording, options?: { cause?: unknown }) {
-    // An undefined cause would be shown as one.
+    // A cause that is set to undefined would still be printed.
     super(
       worded(message, spellingFor("program")),
       options?.cause === undefined ? undefined : options,
@@ -77,12 +76,16 @@ export class ArgumentError extends AcmeError {
   readonly code = "BAD_ARGUMENT";
 }
 
-/** A word on a command line that makes no sense, or a flag that cannot apply there. */
+/** Thrown when a command-line argument is invalid, or a flag does not apply to the command. */
 export class UsageError extends AcmeError {
   readonly code = "USAGE";
 }
 
-/** Says which flag a value was given for, if it cannot be read. @throws UsageError */
+/**
+ * Calls `parse`, and adds the flag's name to any acme error that it throws.
+ *
+ * @throws UsageError
+ */
 export function valueOfFlag<T>(flag: string, parse: () => T): T {
   try {
     return parse();
@@ -93,7 +96,8 @@ export function valueOfFlag<T>(flag: string, parse: () => T): T {
 }
 
 /**
- * The error for an argument of the wrong kind: says which it is, what was given and what to write.
+ * Creates the error for an argument of the wrong type. The message names the argument, the value passed and
+ * the expected form.
  *
  * @example
  * ```ts
@@ -121,10 +125,10 @@ const kinds = {
 } as const;
 
 /**
- * Checks what kind of thing an argument is.
+ * Checks the type of an argument.
  *
- * @param what - how messages call it, such as `"the key of ref()"`
- * @param example - how the call is written
+ * @param what - the argument's name in messages, such as `"the key of ref()"`
+ * @param example - an example of a correct call
  * @throws ArgumentError
  */
 export function expectKind(
@@ -161,8 +165,8 @@ export interface WireFormatErrorOptions {
 }
 
 /**
- * A message cannot be put on the wire, or what arrived is no message. The sender of a bad message
- * is at fault; the connection it came from should be closed.
+ * Thrown when a message cannot be encoded, or received data is malformed. In the latter case the sender is
+ * at fault, and its connection should be closed.
  */
 export class WireFormatError extends AcmeError {
   readonly code = "WIRE_FORMAT";
@@ -176,7 +180,7 @@ export class WireFormatError extends AcmeError {
   }
 }
 
-/** A named limit of this package was exceeded, before anything was allocated for it. */
+/** Thrown when a size exceeds one of this package's limits, before any memory is allocated for it. */
 export class LimitError extends AcmeError {
   readonly code = "LIMIT_EXCEEDED";
   /** The name of the limit, such as `"frameBytes"` of `wireLimits`. */
@@ -184,7 +188,7 @@ export class LimitError extends AcmeError {
   readonly value: number;
   readonly max: number;
 
-  /** @param remedy - what to do; default: that of one that only a broken peer exceeds */
+  /** @param remedy - advice for the user; the default assumes that the peer is faulty */
   constructor(limit: string, value: number, max: number, remedy?: string) {
     super(
       `${limit} is ${value}, more than the limit of ${max}: ` +
@@ -196,10 +200,10 @@ export class LimitError extends AcmeError {
   }
 }
 
-/** The peer says that it could not serialize a value; the message is the peer's. */
+/** Thrown when the peer reports that it could not serialize a value. */
 export class UnserializableError extends AcmeError {
   readonly code = "UNSERIALIZABLE";
-  /** The text of the peer, often a traceback. */
+  /** The peer's error text, often a traceback. */
   readonly remoteText: string;
 
   constructor(remoteText: string) {
@@ -215,8 +219,8 @@ export class UnserializableError extends AcmeError {
 export class RemoteError extends Error {}
 
 /**
- * A promise that our own code broke. It crashes loudly and is never handled, so it is deliberately no
- * {@link AcmeError}.
+ * Thrown when an internal invariant is violated. It should crash the process and never be handled, so it
+ * deliberately does not extend {@link AcmeError}.
  */
 export class ProgramError extends Error {
   override readonly name = "ProgramError";
@@ -225,8 +229,7 @@ export class ProgramError extends Error {
 /**
  * Throws a {@link ProgramError} unless the condition holds.
  *
- * @param condition - what must hold
- * @param message - what was promised, in words
+ * @param message - describes the invariant or its violation
  * @example
  * ```ts
  * assert(queue.length > 0, "pop from an empty queue");
@@ -254,8 +257,8 @@ function describe(value: unknown): string {
 }
 
 /**
- * What a Python peer raises when a request is refused; of `builtins`, as its programs catch it. Whoever
- * refuses only says which it is.
+ * The name of the built-in exception that a Python peer raises when its request is rejected, so that Python
+ * programs can catch it. Request handlers only need to supply this name.
  */
 export type PythonException =
   | "AssertionError"

@@ -1,6 +1,6 @@
-// dask's framing of a byte stream and of a websocket: where messages begin and end. Corresponds to
-// `distributed.comm.tcp` and `distributed.comm.ws`. Pure: it is fed with chunks of any size and knows no
-// socket. Nothing that a stream gives out shares memory with a chunk, so receive buffers may be reused.
+// Dask's message framing for byte streams and WebSockets, as in `distributed.comm.tcp` and
+// `distributed.comm.ws`. The stream parser accepts chunks of any size. Its frames never share memory with a
+// chunk, so receive buffers may be reused.
 import { assert, LimitError, WireFormatError } from "./errors.js";
 import { smallFrameBytes, type WireLimits, wireLimits } from "./limits.js";
 
@@ -8,10 +8,9 @@ const wordBytes = 8;
 const runBytesMax = 2 ** 20;
 
 /**
- * The bytes that go before the frames of one message on tcp and tls. Write the header, then each
- * frame as it is; no payload is copied.
+ * Returns the header that precedes a message's frames over TCP and TLS. Write the header, then each frame
+ * unchanged; no payload is copied.
  *
- * @param frames - the frames of the message
  * @example
  * ```ts
  * const frames = encodeMessage("OK");
@@ -22,8 +21,8 @@ const runBytesMax = 2 ** 20;
  */
 export function frameHeader(frames: readonly Uint8Array[]): Uint8Array {
   const header = new Uint8Array(wordBytes * (frames.length + 2));
-  // What dask reads first has one piece of memory. A large frame is read into its own, which begins
-  // where arrays should and is free as soon as nobody needs that frame.
+  // Dask reads the first `following` bytes into one buffer. Stop before the first large payload, so that it
+  // gets its own buffer, which is aligned for arrays and can be freed separately.
   let following = wordBytes * (frames.length + 1);
   let isFirst = true;
   for (let i = 0; i < frames.length; i++) {
@@ -37,7 +36,7 @@ export function frameHeader(frames: readonly Uint8Array[]): Uint8Array {
   return header;
 }
 
-// Into zeros. A DataView would make V8 move a small header out of its heap first.
+// `bytes` must be zero-filled. Using a DataView would make V8 move a small header off its heap first.
 function setWord(bytes: Uint8Array, start: number, value: number): void {
   for (let at = start, rest = value; rest > 0; rest = Math.floor(rest / 256))
     bytes[at++] = rest % 256;
@@ -48,8 +47,8 @@ export interface FrameParserOptions {
   /** Called with the frames of each message, in order, while bytes are pushed. */
   readonly onMessage: (frames: Uint8Array[]) => void;
   /**
-   * Gives the memory for a payload frame of more than 64 KiB, of exactly that many bytes; plain
-   * memory if omitted. The document of a message (frame 0) never uses it.
+   * Allocates exactly `byteLength` bytes for a payload frame larger than 64 KiB. Defaults to a plain
+   * Uint8Array. Never used for the message's document (frame 0).
    */
   readonly allocate?: ((byteLength: number) => Uint8Array) | undefined;
   /** Limits that differ from `wireLimits`. */
@@ -57,11 +56,10 @@ export interface FrameParserOptions {
 }
 
 /**
- * Cuts a byte stream into messages.
- *
- * Consecutive small frames share one buffer of their own; each frame of more than 64 KiB is filled
- * in place. While such a frame is being received, {@link want} gives its unfilled rest, so that a
- * socket can read straight into it.
+ * Splits a byte stream into messages.
+ * Consecutive small frames share one buffer, and each frame larger than 64 KiB is filled in place. While a
+ * large frame is being received, {@link want} returns its unfilled part, so that a socket can read directly
+ * into it.
  *
  * @example
  * ```ts
@@ -93,10 +91,10 @@ export class FrameParser {
   }
 
   /**
-   * Takes the next bytes of the stream. The chunk may be reused afterwards.
+   * Parses the next bytes of the stream. The chunk may be reused afterwards.
    *
-   * @throws WireFormatError or LimitError if the stream is not dask's; close the connection then.
-   *   Messages before the fault have been delivered.
+   * @throws WireFormatError or LimitError if the stream is malformed, in which case the connection must be
+   *   closed. Earlier messages have already been delivered.
    */
   push(chunk: Uint8Array): void {
     this.#guard(() => {
@@ -107,16 +105,16 @@ export class FrameParser {
     });
   }
 
-  /** Where the next bytes of the stream may be read to directly, if a large frame is under way. */
+  /** Returns the unfilled part of the large frame being received, if any, to read into directly. */
   want(): Uint8Array | undefined {
     if (this.#run === undefined || this.#run.length <= smallFrameBytes) return undefined;
     return this.#runFrames === 1 ? this.#run.subarray(this.#runFilled) : undefined;
   }
 
   /**
-   * Says that bytes of the stream were read into the memory that {@link want} gave.
+   * Records that bytes were read into the buffer returned by {@link want}.
    *
-   * @param byteLength - how many bytes, from the start of that memory
+   * @param byteLength - the number of bytes written, from the start of that buffer
    */
   filled(byteLength: number): void {
     const run = this.#run;
@@ -128,7 +126,8 @@ export class FrameParser {
   }
 
   /**
-   * Says that the stream has ended.
+   * Signals the end of the stream.
+   *
    * @throws WireFormatError if it ended inside a message
    */
   end(): void {
@@ -158,7 +157,7 @@ export class FrameParser {
 
   #onWord(value: number): void {
     const index = this.#wordsRead++;
-    // Word 0 tells how much dask's own reader takes in its first read; all else tells it better.
+    // Word 0 is the size of Dask's first read. The frame lengths make it redundant here.
     if (index === 0) return;
     if (index === 1) {
       if (value === 0) throw new WireFormatError("a message on the stream has no frames");
@@ -174,8 +173,8 @@ export class FrameParser {
     if (this.#lengths.length === this.#frameCount) this.#startRun();
   }
 
-  // A run is one large frame, or consecutive small ones, which share a buffer. It is allocated
-  // only when its turn comes, so that a false header costs one run at most.
+  // A run is one large frame, or consecutive small frames that share a buffer. Runs are allocated one at a
+  // time, so a header with false lengths wastes at most one buffer.
   #startRun(): void {
     for (;;) {
       const first = this.#frames.length;
@@ -260,10 +259,8 @@ function check(limit: keyof WireLimits, value: number, limits: WireLimits): void
 const countBytes = 8;
 
 /**
- * The websocket message that goes before the frames of one message: dask sends one binary message with
- * their number, then one per frame.
- *
- * @param frames - the frames; send each as one binary websocket message afterwards
+ * Returns the WebSocket message that precedes a message's frames. Dask sends the frame count as one binary
+ * message, followed by one message per frame.
  */
 export function wsFrameCount(frames: readonly Uint8Array[]): Uint8Array {
   const count = new Uint8Array(countBytes);
@@ -272,7 +269,7 @@ export function wsFrameCount(frames: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Gathers the websocket messages of one connection into messages.
+ * Assembles the WebSocket messages of one connection into protocol messages.
  *
  * @example
  * ```ts
@@ -295,11 +292,11 @@ export class WsFrameAssembler {
   }
 
   /**
-   * Takes one binary websocket message.
+   * Adds one binary WebSocket message.
    *
-   * @param data - its bytes; kept by reference unless it is a small part of a larger buffer
-   * @returns all frames of a message once its last has come
-   * @throws WireFormatError or LimitError if this is not dask's framing; close the connection then
+   * @param data - kept by reference, unless it is a small part of a larger buffer
+   * @returns the frames of a protocol message, once the last frame has arrived
+   * @throws WireFormatError or LimitError if the framing is invalid; the connection must then be closed
    */
   push(data: Uint8Array): Uint8Array[] | undefined {
     if (this.#expected === 0) {
@@ -319,7 +316,8 @@ export class WsFrameAssembler {
   }
 
   /**
-   * Says that the connection has ended.
+   * Signals the end of the connection.
+   *
    * @throws WireFormatError if it ended inside a message
    */
   end(): void {

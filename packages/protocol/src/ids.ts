@@ -1,5 +1,5 @@
-// Branded ids: strings and numbers that must not be mixed up. They cost nothing at run time.
-// Also which job a worker's name stands for. Task keys have a file of their own (key.ts).
+// Branded id types, which keep ids from being mixed up at no run-time cost, and the mapping from worker
+// names to job names. Task keys are in key.ts.
 import { assert } from "./errors.js";
 
 declare const idBrand: unique symbol;
@@ -21,11 +21,12 @@ export const clientId = (id: string): ClientId => id as ClientId;
 /** Brands a stimulus id. */
 export const stimulusId = (id: string): StimulusId => id as StimulusId;
 
-/** The names of a job's Python workers begin with this. */
+/** The name prefix of a job's Python workers. */
 export const pythonWorkerPrefix = "python-";
 
 /**
- * The job of a worker, by its name: those of one command have the job's name and a number behind it.
+ * Returns the job name for a worker name. Workers started by one command are named after their job, with a
+ * numeric suffix.
  *
  * @example
  * ```ts

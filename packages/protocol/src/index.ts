@@ -1,6 +1,6 @@
 // Public API of this package; nothing else is reachable from outside.
 
-// These live in @acme/runtime, and stay here for programs written against earlier versions.
+// Re-exported from @acme/runtime for backward compatibility.
 export { tsxIn, unknownOption } from "@acme/runtime/text";
 export { checkOptions } from "./check-options.js";
 export {

@@ -1,6 +1,6 @@
-// Task keys: dask's keys are strings, bytes, numbers or nested tuples, and Python's equality
-// (1 == 1.0 == True) holds between them. Here each key is one string, so that it can be the key
-// of a Map. Corresponds to dask's key typing and `dask.utils.key_split`.
+// Converts Dask's task keys to canonical strings that can be used as Map keys. Dask's keys are strings,
+// bytes, numbers or nested tuples, compared with Python's equality (1 == 1.0 == True). Also implements
+// `dask.utils.key_split`.
 import { assert, LimitError, WireFormatError } from "./errors.js";
 import { keyDepthMax } from "./limits.js";
 import { WholeFloat } from "./special-values.js";
@@ -10,7 +10,7 @@ declare const keyBrand: unique symbol;
 /** Canonical form of a task key; make one with {@link taskKey}. */
 export type TaskKey = string & { readonly [keyBrand]: "TaskKey" };
 
-/** A task key as it stands in a message: tuples are arrays. */
+/** A task key as it appears in a message, with arrays for tuples. */
 export type WireKey = string | number | bigint | boolean | Uint8Array | readonly WireKey[];
 
 /**
@@ -32,10 +32,9 @@ export function taskKey(wire: unknown): TaskKey {
 }
 
 /**
- * The key as it goes on the wire; the inverse of {@link taskKey}. Numbers come back as integers
- * where they are whole: Python holds the two equal.
+ * Converts a canonical key to its wire form; the inverse of {@link taskKey}. Whole floats become integers,
+ * which Python considers equal.
  *
- * @param key - a canonical key
  * @throws ProgramError if the string was not made by {@link taskKey}
  * @example
  * ```ts
@@ -51,10 +50,9 @@ export function wireKey(key: TaskKey): WireKey {
 }
 
 /**
- * The same key in memory of its own. Text that was cut from a longer one, or joined from several, keeps
- * all of that alive: whoever keeps a key keeps this one.
+ * Returns a copy of a key that shares no memory. In V8, a sliced or concatenated string keeps its source
+ * strings alive, so copy a key before storing it.
  *
- * @param key - a canonical key
  * @example
  * ```ts
  * const message = decodeMessage(frames) as Map<string, string>;
@@ -62,7 +60,7 @@ export function wireKey(key: TaskKey): WireKey {
  * ```
  */
 export function ownKey(key: TaskKey): TaskKey {
-  // Text that was joined is written out in one piece when a character of it is read.
+  // V8 flattens a concatenated string when one of its characters is read.
   const copy = key.slice(0, 1) + key.slice(1);
   return Number.isNaN(copy.charCodeAt(0)) ? key : (copy as TaskKey);
 }
@@ -90,7 +88,7 @@ function canonical(wire: unknown, depth: number): string {
   return `${text})`;
 }
 
-// Whole numbers are written in full so that a float beyond 2^53 meets the equal integer.
+// Whole numbers are written in full, so that a float beyond 2^53 matches the equal integer.
 function numberText(value: number): string {
   if (Number.isSafeInteger(value)) return value === 0 ? "n0;" : `n${value};`;
   return Number.isInteger(value) ? `n${BigInt(value)};` : `n${value};`;
@@ -145,11 +143,10 @@ const firstLetter = /^\p{L}/u;
 const hexDigest = /^[a-f0-9]{32}$/;
 
 /**
- * The prefix of a task key, under which durations and progress are kept: its words up to the first
- * that is not all letters (or is eight letters beginning with a to f, taken for a hash). Of a
- * tuple, that of its first element; a key that is a hash is `data`.
+ * Returns the prefix of a task key, by which durations and progress are grouped. The prefix ends before the
+ * first word that contains a non-letter or looks like a hash (eight letters, starting with a to f). A tuple
+ * has the prefix of its first element, and a bare hash has the prefix `data`.
  *
- * @param key - a canonical task key
  * @example
  * ```ts
  * keySplit(taskKey("hello-world-1")); // "hello-world"
@@ -178,7 +175,7 @@ function splitText(text: string): string {
   return prefix.startsWith("<") ? className(prefix) : prefix;
 }
 
-// dask takes any eight letters that begin with a to f for a hash, "feedback" too.
+// Dask treats any eight-letter word that starts with a to f as a hash, even "feedback".
 function isWord(word: string): boolean {
   return letters.test(word) && !(word.length === 8 && word[0]! >= "a" && word[0]! <= "f");
 }

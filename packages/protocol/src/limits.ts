@@ -1,5 +1,5 @@
-// Every bound of the wire by name. A peer that exceeds one is answered with LimitError before
-// memory is spent on it. Comm may pass its own set; these are the defaults.
+// Default size limits of the wire protocol, which a connection may override. Exceeding a limit throws
+// LimitError before any memory is allocated.
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
@@ -9,7 +9,7 @@ const GiB = 2 ** 30;
 export interface WireLimits {
   /** Frames in one message, the msgpack document included. */
   readonly framesPerMessage: number;
-  /** Bytes of one frame. dask splits payloads at 64 MiB, hand-made ones may be larger. */
+  /** Bytes in one frame. Dask splits payloads at 64 MiB, but other frames may be larger. */
   readonly frameBytes: number;
   /** Bytes of all frames of one message. */
   readonly messageBytes: number;
@@ -19,7 +19,7 @@ export interface WireLimits {
   readonly nestingDepth: number;
   /** UTF-8 bytes of one string in a document. */
   readonly stringBytes: number;
-  /** Arrays and maps in one document: an empty map of one byte takes 200 in memory. */
+  /** Arrays and maps in one document. An empty map takes 1 byte on the wire, but 200 in memory. */
   readonly containersPerDocument: number;
 }
 
@@ -37,19 +37,19 @@ export const wireLimits: WireLimits = Object.freeze({
   containersPerDocument: 2 ** 22,
 });
 
-/** Bounds on what single fields of a message may say; beyond, that request is refused. */
+/** Limits on individual message fields. A request that exceeds one is rejected. */
 export const fieldLimits = Object.freeze({
-  /** Characters of a task key in its canonical form: programs put paths, queries and texts there. */
+  /** Characters in a canonical task key. Generous, because keys may contain paths, queries or text. */
   keyLength: MiB,
   /** Characters of an address, an id, a topic or the like. */
   nameLength: MiB,
-  /** Nested arrays and maps in a field that may hold anything: it is sent on inside others. */
+  /** Nesting depth of an untyped field. Kept low, because the value is forwarded inside other messages. */
   looseDepth: 64,
-  /** Slots of one worker or task, and copies asked for. */
+  /** Slots of one worker or task, and the number of replicas requested. */
   slots: 2 ** 16,
-  /** Bytes of one value: 16 TiB. Sums of hundreds are still exact. */
+  /** Bytes in one value: 16 TiB. The sum of hundreds of such sizes is still an exact integer. */
   valueBytes: 2 ** 44,
-  /** Seconds a measured or requested time may have: 100 years. */
+  /** The longest measured or requested time, in seconds: 100 years. */
   seconds: 3_155_760_000,
 });
 
@@ -62,11 +62,11 @@ export const smallFrameBytes = 64 * KiB;
 /** Arguments and results up to this size are copied into columns; larger results stay frames. */
 export const columnValueBytes = KiB;
 
-/** Messages that columns which are read together may stand for: a few bytes become several objects. */
+/** The most messages that one batch of columns may expand to. A few bytes become several objects. */
 export const unfoldedMessagesMax = 2 ** 20;
 
-/** Bytes of a broadcast NumPy array when written out; it travels as a single element. */
+/** The expanded size of a broadcast NumPy array, which may be sent as a single element. */
 export const broadcastBytesMax = GiB;
 
-/** Scratch space that the packer may keep; grown beyond, it is given back after the message. */
+/** The largest scratch buffer that the encoder keeps between messages. */
 export const scratchBytesMax = MiB;

@@ -1,14 +1,13 @@
-// What the key of a task tells the scheduler about maps: that the task makes calls of one, or is internal
-// and none of the user's. Must not know what becomes of that.
+// Naming conventions by which the scheduler recognizes the keys of map tasks and of acme's internal tasks.
 
-/** What the keys of all tasks of one run of a map begin with; `id` is 32 hexadecimal digits. */
+/** Returns the key prefix of all tasks in one run of a map. `id` is 32 hexadecimal digits. */
 export const mapKeyPrefix = (name: string, id: string): string => `${name}-map${id}`;
 
-/** The id of the map whose task this is; undefined: it is no task of a map. */
+/** Returns the map id in a task key, or undefined if the task does not belong to a map. */
 export const mapOfKey = (key: string): string | undefined =>
   /-map([0-9a-f]{32})(?:-|$)/.exec(key)?.[1];
 
-/** The number of the call, if the key is that of a task of a map that makes only one. */
+/** Returns the call number in the key of a single-call map task, or undefined for other keys. */
 export function callOfKey(key: string): number | undefined {
   const [, index] = /-map[0-9a-f]{32}-(?:python-\d+-)?(\d+)(?:-try\d+)?$/.exec(key) ?? [];
   return index === undefined ? undefined : Number(index);
@@ -16,11 +15,11 @@ export function callOfKey(key: string): number | undefined {
 
 const internal = "acme:";
 
-/** The key of a task that acme adds to those of the user. */
+/** Returns the key for an internal task, which acme submits in addition to the user's tasks. */
 export const internalKey = (key: string): string => `${internal}${key}`;
 
-/** Whether a key, or the name of its function, is that of an internal task. */
+/** Checks whether a key or function name belongs to an internal task. */
 export const isInternalKey = (key: string): boolean => key.startsWith(internal);
 
-/** Of the events that name running tasks which were cut short: `key`, `worker`, and `death` or `ran_ms`. */
+/** The topic of events about interrupted tasks. They have `key`, `worker`, and `death` or `ran_ms`. */
 export const interruptionsTopic = "acme-interruptions";

@@ -1,22 +1,21 @@
-// Reads msgpack of strangers in one pass: nothing that a document declares is believed before its
-// bytes have been seen, so memory grows with what was read. What tagged maps and payloads stand for,
-// callers say; what messages mean is not known here.
+// Decodes untrusted msgpack in one pass. Declared lengths are checked against the actual bytes, so memory
+// use is proportional to the input. Callers supply the interpretation of tagged maps.
 import { LimitError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
 import { WholeFloat } from "./special-values.js";
 
-/** Gives the value of a map that has a key beginning with two underscores, as dask's tags do. */
+/** Converts a tagged map: one with a key that begins with two underscores, as Dask's tags do. */
 type OnTagged = (map: Map<unknown, unknown>) => unknown;
 
 /**
- * Unpacks one msgpack document of types that dask uses: arrays become arrays, maps become Map, and
- * integers beyond 2^53 bigint.
+ * Decodes one msgpack document with the types that Dask uses. Maps become Map, and integers beyond 2^53
+ * become bigint.
  *
- * @param document - all bytes of the document; the result holds no view of them
- * @param onTagged - gives the value of tagged maps; without it they stay maps
- * @param keepsFloats - floats that are whole become {@link WholeFloat}
- * @throws WireFormatError if it is no such document: a count or length exceeds the bytes, text is
- *   not UTF-8, or something follows; LimitError if it exceeds a limit
+ * @param document - the complete document; the result shares no memory with it
+ * @param onTagged - converts tagged maps; without it they stay maps
+ * @param keepsFloats - if true, whole floats become {@link WholeFloat}
+ * @throws WireFormatError if the document is truncated, or has invalid UTF-8 or trailing bytes
+ * @throws LimitError if it exceeds a limit
  */
 export function unpackDocument(
   document: Uint8Array,
@@ -32,8 +31,7 @@ export function unpackDocument(
   return reader.sawTag && onTagged !== undefined ? resolveTagged(value, onTagged) : value;
 }
 
-// A copy of shared memory, since another thread could change it while it is read, and what decodes
-// text refuses it.
+// Copies shared memory, because another thread could change it during decoding, and TextDecoder rejects it.
 function unshared(document: Uint8Array): Uint8Array {
   const { buffer } = document;
   const isShared = typeof SharedArrayBuffer !== "undefined" && buffer instanceof SharedArrayBuffer;
@@ -41,25 +39,25 @@ function unshared(document: Uint8Array): Uint8Array {
 }
 
 /**
- * The count that a top-level field of a msgpack map holds, found without decoding the rest: all that
- * is needed of a payload that is only forwarded.
+ * Reads a non-negative integer from a top-level field of a msgpack map, without decoding the rest. This is
+ * enough to forward a payload.
  *
  * @param document - a msgpack document whose root is a map with string keys
- * @param field - the field's name as bytes, shorter than 32
- * @returns undefined if the map has no such field, or something else in it
- * @throws WireFormatError if the document is no map, or is cut off; LimitError if it is too deep
+ * @param field - the field's name, in fewer than 32 bytes
+ * @returns undefined if the field is missing or has another type
+ * @throws WireFormatError if the document is truncated or not a map; LimitError if it is too deep
  */
 export function scanForInteger(document: Uint8Array, field: Uint8Array): number | undefined {
   return new Reader(document, false).countIn(field);
 }
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-/** Text up to this length is put together here; what is longer pays for a call of the engine's. */
+/** Strings up to this length are decoded in JavaScript. A native call only pays off for longer ones. */
 const shortText = 16;
-/** Names of fields come again and again: the last text of each hash, which spares making it. */
+/** A cache of short strings by hash, which avoids allocating the same field names repeatedly. */
 const knownTexts = new Array<string>(1024).fill("");
 const fromCodes = String.fromCharCode;
-/** Of float32, float64, uint8 to uint64, int8 to int64. */
+/** The sizes of float32, float64, uint8 to uint64, and int8 to int64. */
 const numberBytes = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8];
 const asciiLoopMax = 256;
 
@@ -67,11 +65,11 @@ declare const Buffer: { readonly prototype: LatinSlicer } | undefined;
 interface LatinSlicer {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
 }
-/** Node's own way is faster than a TextDecoder; browsers have none. */
+/** Node's `latin1Slice` is faster than a TextDecoder. Undefined in browsers. */
 const slicer = typeof Buffer === "undefined" ? undefined : Buffer.prototype;
 
 class Reader {
-  /** V8 forgets what it compiled for a class when a collection finds no object of it. */
+  /** Keeps an instance alive, because V8 discards a class's optimized code when GC finds none. */
   static readonly kept: object = new Reader(new Uint8Array(1), false);
   readonly #bytes: Uint8Array;
   readonly #keepsFloats: boolean;
@@ -151,8 +149,7 @@ class Reader {
     return map;
   }
 
-  // Every value takes a byte at least, so that all counts of a true document sum to less than its
-  // length.
+  // Every value takes at least one byte, so the counts in a valid document sum to less than its length.
   #enter(values: number, depth: number): void {
     this.#valuesLeft -= values;
     if (this.#valuesLeft < 0) throw this.#broken("a count is larger than the document");
@@ -167,7 +164,7 @@ class Reader {
 
   #binary(length: number): Uint8Array {
     const start = this.#advance(length);
-    // No slice, which of a Buffer would be a view.
+    // Avoid `slice`, which returns a view instead of a copy for a Buffer.
     return new Uint8Array(this.#bytes.subarray(start, start + length));
   }
 
@@ -209,7 +206,7 @@ class Reader {
     }
   }
 
-  /** @returns where the bytes begin that are left behind */
+  /** Skips `count` bytes, and returns the offset of the first. */
   #advance(count: number): number {
     const start = this.#at;
     this.#at += count;
@@ -224,7 +221,7 @@ class Reader {
     return value;
   }
 
-  /** Passes over the fields of a map but for one. */
+  /** Reads one integer field of a map, and skips the others. */
   countIn(field: Uint8Array): number | undefined {
     const token = this.#bytes[this.#at++] ?? 0;
     const isMap = token >> 4 === 8 || token >= 0xde;
@@ -270,7 +267,7 @@ class Reader {
     else if (token === 0xc1 || token > 0xc3) throw this.#notUsed(token);
   }
 
-  /** How many items a list or a map has, by its type byte. */
+  /** Reads the item count of an array or map, given its type byte. */
   #count(token: number): number {
     return token < 0xa0 ? token & 0x0f : this.#unsigned(token % 2 === 0 ? 2 : 4);
   }
@@ -309,8 +306,8 @@ function shortAscii(bytes: Uint8Array, start: number, length: number): string {
 }
 
 /**
- * The value with all tagged maps replaced, in the order in which they stand in the document, inner
- * ones first. Arrays and maps are changed in place.
+ * Replaces all tagged maps in a value, in document order and innermost first. Arrays and maps are modified
+ * in place.
  */
 function resolveTagged(value: unknown, onTagged: OnTagged): unknown {
   if (Array.isArray(value)) return resolveItems(value, onTagged);

@@ -1,14 +1,14 @@
-// Writes what dask's peers read as msgpack: nil, booleans, numbers, text, bytes, arrays and maps.
-// One pass checks and writes; all else is refused with its path. It must not know what payloads
-// are: whoever calls gives their stand-ins.
+// Encodes the msgpack types that Dask's peers read: nil, booleans, numbers, strings, bytes, arrays and
+// maps. One pass validates and writes. Other values are rejected with their path, unless the caller
+// supplies a placeholder, as it does for payloads.
 import { LimitError, WireFormatError } from "./errors.js";
 import { scratchBytesMax, wireLimits } from "./limits.js";
 import { LongValue, type PackedPart, WholeFloat } from "./special-values.js";
 
-/** Gives what to write in place of an object that msgpack has no form for, or undefined. */
+/** Returns a placeholder for an object that msgpack cannot represent, or undefined to reject it. */
 type StandIn = (value: object) => Readonly<Record<string, unknown>> | undefined;
 
-/** Thrown inside, so that the path of the culprit is only sought when there is one. */
+/** Thrown internally for an unsupported value, so that its path is only computed on failure. */
 class Unfit extends Error {
   readonly culprit: unknown;
   constructor(reason: string, culprit: unknown) {
@@ -17,16 +17,16 @@ class Unfit extends Error {
   }
 }
 
-// Its scratch space is kept between documents; a stand-in may need another while it is in use.
+// Reused for its scratch buffer. Undefined while in use, since a stand-in may encode another document.
 let idle: Writer | undefined;
 
 /**
- * Packs a value into one msgpack document of its own memory.
+ * Encodes a value as one msgpack document, in a new buffer.
  *
- * @param value - what to write; undefined, functions, dates and class instances are refused
- * @param standIn - what to write for objects of other classes
- * @throws WireFormatError with the path of the value that cannot be written; LimitError if the
- *   document is larger than a peer accepts
+ * @param value - must not contain undefined, functions, dates or unsupported class instances
+ * @param standIn - returns placeholders for instances of other classes
+ * @throws WireFormatError with the path of the value that cannot be encoded
+ * @throws LimitError if the document is larger than a peer accepts
  */
 export function packDocument(value: unknown, standIn?: StandIn): Uint8Array {
   return write(value, (writer) => writer.document(value, standIn));
@@ -58,11 +58,11 @@ function write<T>(value: unknown, how: (writer: Writer) => T): T {
 const scratchBytes = scratchBytesMax / 16;
 /** Text up to this length is written character by character as long as it is ASCII. */
 const shortText = 64;
-/** Longer text is encoded by itself, since its room in the worst case is three times its length. */
+/** Longer strings are encoded separately, since encoding in place reserves 3 bytes per character. */
 const textInPlace = 4096;
 const encoder = new TextEncoder();
 
-// In every engine since 2023, but not in the library this project is compiled against.
+// Available in every engine since 2023, but missing from the TypeScript `lib` that this project uses.
 const { isWellFormed } = String.prototype as unknown as { isWellFormed(this: string): boolean };
 
 class Writer {
@@ -70,7 +70,7 @@ class Writer {
   #view = new DataView(this.#bytes.buffer);
   #at = 0;
   #standIn: StandIn | undefined;
-  /** The document will have as many bytes at least; checked before memory is spent on it. */
+  /** A lower bound on the document's size, checked before memory is allocated. */
   #least = 0;
   #containers = 0;
 
@@ -151,9 +151,9 @@ class Writer {
     }
   }
 
-  // for-in over one hidden class reads fields by index, which Object.keys does not; the prototype
-  // was checked, and has no enumerable fields unless a program broke it. Most maps have few
-  // fields, so their number is put in front afterwards.
+  // for-in is faster than Object.keys, because V8 reads the fields by index. It is safe, because the caller
+  // has checked the prototype. Most maps are small, so one byte is reserved for the count and filled in
+  // afterwards.
   #fields(value: Readonly<Record<string, unknown>>, depth: number): void {
     this.#enter(0);
     this.#byte(0x80);
@@ -185,7 +185,7 @@ class Writer {
     }
   }
 
-  // An index loop: holes of a sparse array must be seen as the undefined they are.
+  // Use an index loop, so that holes in a sparse array are rejected as undefined.
   #array(value: readonly unknown[], depth: number): void {
     this.#enter(value.length);
     if (value.length < 16) this.#byte(0x90 | value.length);
@@ -273,7 +273,7 @@ class Writer {
     else this.#header16(0xda, length);
   }
 
-  // Whole numbers beyond 32 bits must not become floats, which Python tells from integers.
+  // Whole numbers beyond 32 bits must stay integers, because Python distinguishes them from floats.
   #number(value: number): void {
     this.#reserve(9);
     if (value >>> 0 === value) this.#unsigned(value);
@@ -345,7 +345,7 @@ class Writer {
     this.#at += 2;
   }
 
-  /** A type byte and 16 bits, or the next type byte and 32 bits. */
+  /** Writes `type` and a 16-bit value, or `type + 1` and a 32-bit value. */
   #header16(type: number, value: number): void {
     this.#reserve(5);
     const isSmall = value < 2 ** 16;
@@ -355,7 +355,7 @@ class Writer {
     this.#at += isSmall ? 3 : 5;
   }
 
-  // Also what ends the walk of an object that contains another many times over.
+  // These limits also bound the time spent on an object that references another very many times.
   #enter(values: number, containers = 1): void {
     this.#count(values);
     this.#containers += containers;
@@ -387,11 +387,11 @@ class Writer {
 }
 
 /**
- * Path of the first place of a value in a message, such as `message.nbytes["x"]`. Only sought once
- * something is wrong, so that encoding keeps no path while all is well.
+ * Returns the path of a value's first occurrence in a message, such as `message.nbytes["x"]`. This is only
+ * called after an error, so that encoding does not have to track paths.
  *
- * @param culprit - the value sought, compared by identity
- * @param message - where to look; may be circular
+ * @param culprit - the value to find, compared by identity
+ * @param message - may be circular
  */
 function pathOf(culprit: unknown, message: unknown): string {
   return search(culprit, message, "message", 0) ?? "message";

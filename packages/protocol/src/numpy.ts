@@ -1,6 +1,6 @@
-// NumPy arrays and raw bytes in the form of dask's own serializer family: no pickle is read, the
-// payload is memory. Corresponds to `distributed.protocol.numpy`. Dtypes without a typed array
-// (complex, dates, records, objects) are refused by name.
+// Encodes and decodes NumPy arrays and raw bytes in the format of Dask's own serializer
+// (`distributed.protocol.numpy`), which needs no unpickling. Dtypes without a matching typed array
+// (complex, dates, records, objects) are rejected.
 import { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "@acme/runtime/values";
 import { LimitError, WireFormatError } from "./errors.js";
 import { broadcastBytesMax } from "./limits.js";
@@ -22,7 +22,7 @@ const typedArrays = {
 
 type Kind = keyof typeof typedArrays;
 
-/** Memory of a numeric array. */
+/** The typed array that holds the elements of a NumPy array. */
 export type NumpyData = InstanceType<(typeof typedArrays)[Kind]>;
 
 /** A numeric array of any number of dimensions. */
@@ -30,12 +30,12 @@ export interface NumpyArray {
   /** NumPy's name of the element type, little-endian: `"<f8"`, `"|u1"`, `"|b1"`, … */
   readonly dtype: string;
   readonly shape: readonly number[];
-  /** `"C"`: the last index varies fastest in `data`; `"F"`: the first. */
+  /** The memory layout. In `"C"` order the last index varies fastest, and in `"F"` order the first. */
   readonly order: "C" | "F";
   readonly data: NumpyData;
 }
 
-// What `pickle.dumps` gives for the two classes.
+// The output of `pickle.dumps` for the classes `numpy.ndarray` and `bytes`.
 const ndarrayClass = fromHex("80059515000000000000008c056e756d7079948c076e6461727261799493942e");
 const bytesClass = fromHex("80059516000000000000008c086275696c74696e73948c0562797465739493942e");
 
@@ -160,7 +160,7 @@ function readOrder(strides: unknown, shape: readonly number[], itemBytes: number
   throw new WireFormatError(`strides [${strides}] of an array are neither C nor Fortran order`);
 }
 
-// Dimensions of length 1 that repeat are written out; dask sends the single element only.
+// Expands the broadcast dimensions, for which Dask sends only a single element.
 function broadcast(array: NumpyArray, shape: readonly number[]): NumpyArray {
   const fits = array.shape.every((length, i) => length === shape[i] || length === 1);
   if (array.shape.length !== shape.length || !fits) {

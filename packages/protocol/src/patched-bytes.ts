@@ -1,36 +1,36 @@
-// Many strings of bytes that resemble each other, such as the run specs of one map, kept as one of
-// each kind and what the others differ in. Knows nothing of what the bytes mean.
+// Delta compression for many similar byte strings, such as the run specs of one map. A few strings are
+// stored in full, and the others as patches against them.
 import { assert } from "./errors.js";
 
-/** Strings of bytes in one buffer, some of them as patches of others of the same length. */
+/** Byte strings in one buffer. Some are stored as patches against another string of the same length. */
 export interface PatchedBytes {
-  /** One more than there are strings. */
+  /** The start of each string, followed by the end of the last. */
   readonly offsets: Uint32Array;
   readonly bytes: Uint8Array;
-  /** Which string one is a patch of; itself: it is whole. */
+  /** The index of each string's base. A string stored in full refers to itself. */
   readonly references: Uint32Array;
 }
 
-/** Bytes that stay the same, then those that are new: each length is a word of 16 bits. */
+/** A patch starts with two 16-bit lengths: the unchanged bytes to skip, and the new bytes that follow. */
 const patchHeadBytes = 4;
 const runMax = 0xffff;
-/** Runs of equal bytes shorter than this are not worth a patch of their own. */
+/** A run of equal bytes shorter than this is not worth starting a new patch for. */
 const gapMin = 8;
 const firstBytes = 64 * 1024;
 
 /**
- * Keeps what strings of the same length have in common once.
+ * Compresses byte strings by storing the common parts of equally long strings once.
  *
- * @param offsets - one more than there are strings
- * @param bytes - all of them, one after another
- * @returns copies, which keep nothing of the arguments alive
+ * @param offsets - the start of each string, followed by the end of the last
+ * @param bytes - the concatenated strings
+ * @returns new buffers that share no memory with the arguments
  */
 export function patchBytes(offsets: Uint32Array, bytes: Uint8Array): PatchedBytes {
   const count = offsets.length - 1;
   const packed = new Packer(bytes);
   const ends = new Uint32Array(count + 1);
   const references = new Uint32Array(count);
-  // The latest whole string of each length.
+  // For each length, the latest string that was stored in full.
   const whole = new Map<number, number>();
   for (let i = 0; i < count; i++) {
     const start = offsets[i] as number;
@@ -48,7 +48,7 @@ export function patchBytes(offsets: Uint32Array, bytes: Uint8Array): PatchedByte
   return { offsets: ends, bytes: packed.taken(), references };
 }
 
-/** One of the strings; a view where it is whole. */
+/** Reconstructs the string at index `at`. A string stored in full is returned as a view. */
 export function patchedBytes({ offsets, bytes, references }: PatchedBytes, at: number): Uint8Array {
   const own = bytes.subarray(offsets[at], offsets[at + 1]);
   const like = references[at] as number;
@@ -65,7 +65,7 @@ export function patchedBytes({ offsets, bytes, references }: PatchedBytes, at: n
   return made;
 }
 
-/** Writes behind each other what stays of the strings of one buffer. */
+/** Appends full strings and patches to a growing output buffer. */
 class Packer {
   readonly #from: Uint8Array;
   readonly #view: DataView;
@@ -84,7 +84,7 @@ class Packer {
     this.size += length;
   }
 
-  /** Mostly little stays of what came: memory as large as that would be garbage at once. */
+  /** Grows the buffer on demand, because the output is usually much smaller than the input. */
   #reserve(length: number): void {
     if (this.size + length <= this.#to.byteLength) return;
     const larger = new Uint8Array(2 * this.#to.byteLength + length);
@@ -92,7 +92,7 @@ class Packer {
     this.#to = larger;
   }
 
-  /** @returns false, and nothing is written, if patches would take more than half of the string */
+  /** Writes a string as patches. Returns false, writing nothing, if they exceed half its length. */
   patch(like: number, start: number, length: number): boolean {
     const before = this.size;
     const most = before + (length >> 1);
@@ -123,7 +123,7 @@ class Packer {
     for (let i = 0; i < fresh; i++) to[this.size++] = this.#from[start + i] as number;
   }
 
-  /** How many bytes from here on are equal. */
+  /** Counts the equal bytes starting at `from`. */
   #sameFrom(like: number, start: number, from: number, length: number): number {
     const view = this.#view;
     let at = from;
@@ -132,7 +132,7 @@ class Packer {
     return at - from;
   }
 
-  /** How many bytes from here on are to be written, up to the next long run of equal ones. */
+  /** Counts the bytes before the next long run of equal bytes. */
   #freshFrom(like: number, start: number, length: number): number {
     const most = Math.min(length, runMax);
     let same = 0;
@@ -144,7 +144,7 @@ class Packer {
     return at - same;
   }
 
-  /** What was written, in memory of its own size. */
+  /** Returns an exactly sized copy of the output. */
   taken(): Uint8Array {
     return this.#to.slice(0, this.size);
   }

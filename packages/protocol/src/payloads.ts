@@ -1,7 +1,7 @@
-// Payloads of a message: a header and raw frames, kept as they came so that forwarding sends the same
-// bytes and decodes nothing; opened only as far as the header tells. Corresponds to dask's Serialized,
-// ToPickle and `distributed.protocol.serialize`. Pickles, arrays and values of user code stay closed:
-// their readers live elsewhere.
+// Message payloads, each a header and raw frames, like Dask's Serialized and ToPickle
+// (`distributed.protocol.serialize`). They keep the received bytes, so forwarding needs no decoding. This
+// file unpacks only the structure described by the header; pickles, arrays and user values are decoded
+// elsewhere.
 import { totalBytes } from "@acme/runtime/values";
 import { isAcmeError, UnserializableError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
@@ -35,9 +35,9 @@ abstract class Payload {
   }
 
   /**
-   * The decoded header: maps in it are Map, whether it was received or made here. Decoded at the
-   * first call, then kept.
-   * @throws WireFormatError if the bytes received are no header
+   * The header, decoded on first access and cached. Nested maps are always Map instances.
+   *
+   * @throws WireFormatError if the received bytes are not a valid header
    */
   get header(): PayloadHeader {
     this.#header ??= unpackHeader(this.headerBytes);
@@ -45,8 +45,9 @@ abstract class Payload {
   }
 
   /**
-   * The header as msgpack: the very bytes received, or encoded at the first call and kept.
-   * @throws WireFormatError if a field has no wire form
+   * The header as msgpack: either the received bytes, or encoded on first access and cached.
+   *
+   * @throws WireFormatError if a field cannot be encoded
    */
   get headerBytes(): Uint8Array {
     this.#headerBytes ??= packHeader(this.#fields!, this.frames.length);
@@ -96,7 +97,7 @@ export class Serialized extends Payload {
     return this.loneFrame !== undefined || this.header.get("serializer") === "acme";
   }
 
-  /** The only frame of one that {@link Serialized.acme} has made without fields; else undefined. */
+  /** The single frame of a payload made by {@link Serialized.acme} without fields, else undefined. */
   get loneFrame(): Uint8Array | undefined {
     return this.headerBytes === acmeHeaders[1] ? this.frames[0] : undefined;
   }
@@ -148,7 +149,7 @@ export function frameCountOf(headerBytes: Uint8Array): number {
   return count;
 }
 
-/** Headers of values without fields of their own, by their number of frames: a task makes one. */
+/** Cached headers of plain acme values, indexed by frame count, because every task needs one. */
 const acmeHeaders: Uint8Array[] = [];
 const acmeHeadersMax = 16;
 
@@ -172,11 +173,9 @@ function unpackHeader(bytes: Uint8Array): PayloadHeader {
 }
 
 /**
- * Undoes one compression. Must refuse to give more than the maximum.
+ * Decompresses a frame. Must throw if the output would exceed `maxBytes`.
  *
- * @param compression - dask's name, such as `"zlib"`
- * @param bytes - the compressed frame
- * @param maxBytes - the most it may give
+ * @param compression - Dask's name for the algorithm, such as `"zlib"`
  */
 export type Inflate = (compression: string, bytes: Uint8Array, maxBytes: number) => Uint8Array;
 
@@ -210,12 +209,11 @@ export type PayloadPart = ValuePart | MsgpackPart | CollectionPart;
 const nestingMax = 64;
 
 /**
- * The logical frames of a payload: decompressed, and put together where the sender split them.
- * Frames that were neither are given as they are.
+ * Returns a payload's frames, decompressed and rejoined where the sender split them. Other frames are
+ * returned without copying.
  *
- * @param payload - the payload
- * @param inflate - undoes compression; without it a compressed frame is refused
- * @throws WireFormatError if the header contradicts the frames
+ * @param inflate - the decompressor; without it, compressed frames are rejected
+ * @throws WireFormatError if the header does not match the frames
  */
 export function logicalFrames(
   payload: Serialized | Pickled,
@@ -226,12 +224,11 @@ export function logicalFrames(
 }
 
 /**
- * Takes a payload apart.
+ * Unpacks a payload into its values and collections.
  *
- * @param payload - the payload
- * @param inflate - undoes compression; without it a compressed frame is refused
- * @throws WireFormatError if the header contradicts the frames; UnserializableError if the sender
- *   says that it could not serialize the value
+ * @param inflate - the decompressor; without it, compressed frames are rejected
+ * @throws WireFormatError if the header does not match the frames
+ * @throws UnserializableError if the sender reports that it could not serialize the value
  * @example
  * ```ts
  * const part = openPayload(reply.get("data"));
@@ -268,7 +265,7 @@ function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly U
   let nextFree = 0;
   return counts.map((count, i) => {
     const from = offsets[i]!;
-    // Strictly onwards: a frame used twice would let a small payload grow without bound.
+    // Ranges must not overlap, or a small payload could expand without bound by reusing a frame.
     if (from < nextFree || from + count > frames.length) {
       throw new WireFormatError(`frames ${from} to ${from + count} of a payload do not exist`);
     }
@@ -277,7 +274,7 @@ function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly U
   });
 }
 
-/** All bytes, end to end, in memory of their own. */
+/** Concatenates frames into a new buffer. */
 export function concat(frames: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(totalBytes(frames));
   let at = 0;
@@ -339,7 +336,7 @@ function integers(value: unknown, field: string): number[] {
   throw new WireFormatError(`\`${field}\` of a payload is no list of counts`);
 }
 
-/** Of errors that a scheduler, a worker or a server makes itself: their fields lie in the header. */
+/** The serializer for errors raised by a scheduler, worker or server. Their fields are in the header. */
 const serializer = "acme-error";
 
 /**
@@ -368,15 +365,15 @@ export function encodePlainError(
 }
 
 /**
- * The payload of an error that exists only as its fields, such as one that a core decides on.
+ * Creates an error payload from fields alone, for example for a failure detected by a core.
  *
- * @param fields - `message`, and what else there is to tell, as plain wire values
+ * @param fields - `message` and any other details, as plain wire values
  */
 export function plainErrorOf(fields: Readonly<Record<string, unknown>>): Serialized {
   return new Serialized({ serializer, ...fields });
 }
 
-/** The fields of a plain error; undefined if the payload is none. */
+/** Returns the fields of a plain error, or undefined for any other payload. */
 export function plainErrorFields(payload: Serialized | Pickled): PayloadHeader | undefined {
   if (!(payload instanceof Serialized)) return undefined;
   return payload.header.get("serializer") === serializer ? payload.header : undefined;

@@ -1,37 +1,37 @@
-// What a scheduler asks Python and learns from it, as plain data: graphs, shuffles, and what is read from
-// the pickles of clients. Only types: the package `python` makes these values, and the scheduler uses them.
+// Types of the data that the scheduler exchanges with Python: materialized graphs, shuffles, and values
+// extracted from clients' pickles. The `python` package produces these values.
 import type { TaskKey, WireKey } from "./key.js";
 import type { Pickled } from "./payloads.js";
 
-/** All tasks of an unfolded graph, column by column. */
+/** The tasks of a materialized Dask graph, in columns. */
 export interface UnfoldedGraph {
   readonly keys: TaskKey[];
   /** Keys outside of the graph that it depends on. */
   readonly externals: TaskKey[];
   /** Indices below `keys.length` are keys, the others externals. */
   readonly rows: DependencyRows | null;
-  /** Place of each task when they run one by one; null: as they stand. */
+  /** Each task's position in the execution order. Null means the order of `keys`. */
   readonly ranks: Uint32Array | null;
-  /** 1 where a task makes data out of nothing: always queued. */
+  /** 1 for each task that produces data without inputs. Such tasks are always queued. */
   readonly producers: Uint8Array | null;
-  /** 1 where a task calls functions of JavaScript; null: none does. */
+  /** 1 for each task that calls JavaScript functions. Null if no task does. */
   readonly javascript: Uint8Array | null;
-  /** Every set of annotations once. */
+  /** The distinct sets of annotations. */
   readonly annotations: readonly ReadonlyMap<string, unknown>[];
-  /** Which set a task has, −1: none; null: no task has any. */
+  /** Each task's index into `annotations`, or −1 for none. Null if no task has annotations. */
   readonly annotationOf: Int32Array | null;
   /** Run specs in order of the keys. */
   readonly slabs: SpecSlab[];
 }
 
-/** Run specs of some tasks. Each of Python's is the header of a `Pickled` payload, ready to be sent. */
+/** The run specs of several tasks. A Python run spec is a ready-to-send `Pickled` header. */
 export interface SpecSlab {
-  /** One more than there are tasks. */
+  /** The start of each run spec, followed by the end of the last. */
   readonly offsets: Uint32Array;
   readonly bytes: Uint8Array;
-  /** Which of them are patches of which, as `PatchedBytes` has it; null: all are whole. */
+  /** The base of each patched run spec, as in `PatchedBytes`. Null if all are stored in full. */
   readonly references: Uint32Array | null;
-  /** Large buffers of the few tasks that have some, by their place in the slab. */
+  /** The large buffers of the few tasks that have any, by index within the slab. */
   readonly buffers: ReadonlyMap<number, readonly Uint8Array[]> | null;
 }
 
@@ -41,39 +41,39 @@ export interface DependencyRows {
   indices: Uint32Array;
 }
 
-/** A shuffle that needs a layout. */
+/** A shuffle whose partitions have not been assigned to workers yet. */
 export interface UnplacedShuffle {
   /** Run spec of its barrier task. */
   readonly barrier: Pickled;
   readonly runId: number;
   /** Addresses in the order in which they get partitions. */
   readonly workers: readonly string[];
-  /** Places of the partitions of shuffles that share its outputs, as {@link PlacedShuffle} has them. */
+  /** The `workerFor` of each {@link PlacedShuffle} that shares output tasks with this shuffle. */
   readonly aligned: readonly Uint8Array[];
 }
 
 /** The layout of an {@link UnplacedShuffle}. */
 export interface PlacedShuffle {
-  /** What every worker makes its part of it from. */
+  /** The spec from which each worker sets up its part of the shuffle. */
   readonly runSpec: Pickled;
   readonly workerFor: Uint8Array;
   /** Workers that have a partition. */
   readonly participants: string[];
 }
 
-/** What dask's progress bars want to be told, read from the function that they send. */
+/** The progress that a Dask progress bar requests, extracted from the function that it sends. */
 export interface ProgressWish {
   keys: WireKey[];
-  /** All that the keys depend on counts too, done or not. */
+  /** True to also count all dependencies of the keys, finished or not. */
   complete: boolean;
-  /** One number for all, or one for each prefix of keys or span of the program. */
+  /** Whether to report a single total, or one per key prefix or span. */
   groups: "all" | "prefix" | "spans";
 }
 
-/** What a plugin of the scheduler is on the side of the workers. */
+/** The worker or nanny plugin that implements a scheduler plugin. */
 export interface SpreadPlugin {
   readonly to: "workers" | "nannies";
-  /** The pickled plugin for them. */
+  /** The pickled plugin. */
   readonly plugin: Uint8Array;
 }
 
@@ -81,6 +81,6 @@ export interface SpreadPlugin {
 export interface UploadedFile {
   filename: string;
   data: Uint8Array;
-  /** Import it as well. */
+  /** True to import the file after storing it. */
   load: boolean;
 }

@@ -1,7 +1,7 @@
-// What the report of a run contains: plain JSON, made from the run folder and shown by a page in the same file.
-// Bounded by whoever makes it, who says in `notes` what was left out.
+// Types of the JSON data that is built from a run folder and embedded in its results report. The report
+// builder limits its size, and lists any omissions in `notes`.
 
-/** Lists and objects are JSON text. Numbers that JSON lacks are texts too: `"NaN"`, `"-Infinity"`. */
+/** A table cell. Arrays and objects are JSON text, and non-finite numbers are strings such as `"NaN"`. */
 export type Cell = string | number | boolean | null;
 
 export interface ResultsPage {
@@ -9,41 +9,41 @@ export interface ResultsPage {
   readonly folder: string;
   readonly madeMs: number;
   readonly state: string;
-  /** Of the whole run, whichever rows the page has. */
+  /** Counts for the whole run, even if the page omits rows. */
   readonly counts: { readonly done: number; readonly failed: number; readonly missing: number };
   readonly totalSeconds: number;
   readonly warnings: readonly string[];
   readonly advice: readonly string[];
   readonly notes: readonly string[];
-  /** Those of the results table, with a value for each row. */
+  /** The columns of the results table. */
   readonly columns: readonly PageColumn[];
-  /** By the numbers of calls. A call without an entry was left out. */
+  /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
   readonly failures: readonly FailureGroup[];
   readonly requests: { readonly seconds?: Requested; readonly bytes?: Requested };
   readonly origin: readonly (readonly [name: string, text: string])[];
-  /** The words after `acme log` and `acme debug` that select the run. */
+  /** The arguments that select this run in `acme log` and `acme debug`. */
   readonly runWords: string;
 }
 
 export interface PageColumn {
   readonly name: string;
-  /** `fixed`: one that every table has, such as `call`, `status` and `seconds`. */
+  /** `fixed` columns are in every table, for example `call`, `status` and `seconds`. */
   readonly role: "input" | "result" | "fixed";
   readonly values: readonly Cell[];
 }
 
 export interface CallOutput {
-  /** Its end, if it is long. */
+  /** The call's log, or only its end if it is long. */
   readonly log: string;
   readonly stack?: string | undefined;
 }
 
 export interface Requested {
-  /** `time limit`, `walltime`, … */
+  /** The name of the requested limit, such as `time limit` or `walltime`. */
   readonly what: string;
-  /** For all calls, or for each row. */
+  /** One amount for all calls, or one per row. */
   readonly amount: number | readonly number[];
 }
 
@@ -51,30 +51,30 @@ export interface Requested {
 export interface ArrayPreview {
   readonly call: number;
   readonly name: string;
-  /** Of the whole array. */
+  /** The shape of the original array. */
   readonly shape: readonly number[];
-  /** Of an image, whose `values` are its rows. */
+  /** The width of an image, whose `values` are in row order. */
   readonly width?: number;
-  /** Of a curve: the index of each value. */
+  /** For a curve, the original index of each value. */
   readonly indexes?: readonly number[];
-  /** Null where one is not finite. */
+  /** Non-finite values are null. */
   readonly values: readonly (number | null)[];
 }
 
 export interface FailureGroup {
-  /** The error of its first call. */
+  /** The error of the group's first call. */
   readonly error: string;
-  /** All its calls have that very text. */
+  /** True if all calls in the group have exactly this error text. */
   readonly isVerbatim: boolean;
   readonly count: number;
-  /** The first of its calls. */
+  /** The numbers of the group's first few calls. */
   readonly calls: readonly number[];
-  /** What they have in common: `depth = 7`, `lr ≥ 0.3`. */
+  /** Conditions that all calls in the group meet, such as `depth = 7` or `lr ≥ 0.3`. */
   readonly common: readonly string[];
-  /** How many of the calls that have ended have all of that, the group's included. */
+  /** The number of ended calls that meet all these conditions, including the group's own. */
   readonly matching: number;
 }
 
-/** JSON without markup: nothing that people have written can end the element around it. */
+/** Serializes JSON with `<` escaped, so that user text cannot close the enclosing script element. */
 export const pageJson = (value: unknown): string =>
   JSON.stringify(value).replaceAll("<", "\\u003c");

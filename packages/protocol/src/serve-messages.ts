@@ -3,20 +3,20 @@
 
 /** A function that Python has pickled, together with the arguments of its calls. */
 export interface PickledFunction {
-  /** Of the archive and the fingerprints. Version 0.3.0 did not state one. */
+  /** The format version of the archive and fingerprints. Absent in data from version 0.3.0. */
   readonly format?: number | undefined;
-  /** Present if version 0.3.0 began the run. `isSameCode`: the function has not changed since. */
+  /** Present if version 0.3.0 started the run. `isSameCode` is true if the function is unchanged. */
   readonly migration?: { readonly isSameCode: boolean } | undefined;
   /** Fingerprints of the function and of all that it captures, by name. They alone identify its code. */
   readonly parts: Readonly<Record<string, string>>;
-  /** By part, or by the fingerprint of an argument: short fingerprints of its attributes, by path. */
+  /** Short fingerprints of attributes, keyed by part name or argument fingerprint, then by path. */
   readonly details?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
-  /** Where the files are, and their names. The first is the archive; the others are its large buffers. */
+  /** The folder that holds `files`. The first file is the archive, and the rest are its large buffers. */
   readonly folder: string;
   readonly files: readonly string[];
   /** The arguments that are passed by position, in their order. */
   readonly positional: readonly string[];
-  /** Folders with the user's modules; relative ones begin in the working directory. */
+  /** Folders with the user's modules. Relative paths are resolved against the working directory. */
   readonly path: readonly string[];
   /** The files of the user's modules that the kernel has loaded, by module name. */
   readonly modules?: Readonly<Record<string, string>> | undefined;
@@ -24,7 +24,7 @@ export interface PickledFunction {
   readonly pinned?: readonly string[] | undefined;
   /** The installed modules that a spare process may import before it gets the function. */
   readonly packages?: readonly string[] | undefined;
-  /** The texts in its code that look like names of environment variables. */
+  /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
 }
 
@@ -34,16 +34,16 @@ export interface MappedArgument {
   readonly isShared: boolean;
   /** What tables and messages show. `{ $float: "1.0" }` and `{ $int: "…" }` are numbers that JSON would change. */
   readonly labels: readonly unknown[];
-  /** What identifies the values, and what Python gets them from. Empty for a column of the table only. */
+  /** References that identify the values and let Python load them. Empty for a table-only column. */
   readonly references: readonly string[];
 }
 
 /** The calls of a map from Python. */
 export interface PickledMap {
   readonly name: string;
-  /** The modules that the pickles need, among which the user's own are watched for edits. */
+  /** The modules that the pickles need. The user's own modules among them are watched for edits. */
   readonly imports: readonly string[];
-  /** The user's files that those imports reach. A map with this interpreter and folder needs no check process. */
+  /** The user files reached by `imports`. No check process is needed if `python` and `cwd` match. */
   readonly searched?: {
     readonly python: string;
     readonly cwd: string;
@@ -59,7 +59,7 @@ export interface PickledMap {
   };
 }
 
-/** Asks for the function that a folder holds under a name. */
+/** Requests the function stored under a name in a run folder. */
 export interface StoredRequest {
   readonly function: string;
   readonly outputDir?: string | undefined;
@@ -67,7 +67,7 @@ export interface StoredRequest {
 
 /** Asks for the environment variables of a map's calls. */
 export interface VariablesRequest extends StoredRequest {
-  /** Undefined if it cannot be pickled. Its calls are then taken to be those of the run. */
+  /** Undefined if the map cannot be pickled, in which case the stored run's calls are assumed. */
   readonly map?: PickledMap | undefined;
   readonly count: number;
   /** Applies if the folder holds no run. */
@@ -79,7 +79,7 @@ export interface PlaceRequest {
   readonly function: string;
   readonly outputDir?: string | undefined;
   readonly cleanupThresholdDays?: number | undefined;
-  /** The results of the map are no files. */
+  /** True if the map's results are not stored as files. */
   readonly isTemporary?: boolean | undefined;
 }
 
@@ -88,9 +88,9 @@ type Options = Readonly<Record<string, unknown>>;
 interface OfRun {
   readonly folder: string;
   readonly name?: string | undefined;
-  /** Allows what executes the code of another user. */
+  /** Allows operations that execute another user's code. */
   readonly trust?: boolean | undefined;
-  /** What the request `version` answered. Results of another version are not read. */
+  /** The reply to the `version` request. Results of any other version are not read. */
   readonly version?: string | undefined;
 }
 
@@ -121,7 +121,7 @@ export type ServeEvent =
   | {
       readonly event: "progress";
       readonly total: number | null;
-      /** Without the failed ones. */
+      /** Successful calls only. */
       readonly done: number;
       readonly failed: number;
       readonly firstFailure?: string | undefined;
@@ -130,7 +130,7 @@ export type ServeEvent =
       readonly note?: string | undefined;
     }
   | { readonly event: "rows"; readonly text: string }
-  /** A piece of a pickle. `value` follows the last. */
+  /** A chunk of a pickle. A `value` event follows the last chunk. */
   | { readonly event: "bytes"; readonly base64: string }
   | {
       readonly event: "value";

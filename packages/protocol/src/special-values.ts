@@ -1,5 +1,5 @@
-// What a message can hold that plain JavaScript values cannot say: floats that are whole numbers, and
-// lists and maps so long that they are made while they are written. Knows nothing of codecs.
+// Message values that plain JavaScript cannot express: floats that are whole numbers, and long lists and
+// maps that are generated lazily during encoding.
 
 /**
  * A number that is written as a float although it is whole.
@@ -25,12 +25,12 @@ export class WholeFloat {
   }
 }
 
-/** The plain number for one of these; every other value as it is. */
+/** Unwraps a {@link WholeFloat}, and returns any other value unchanged. */
 export function plainNumber<T>(value: T): T | number {
   return typeof value === "object" && value instanceof WholeFloat ? value.value : value;
 }
 
-/** The same value with plain numbers in all its lists and maps. */
+/** Returns a copy of a value with every {@link WholeFloat} unwrapped. */
 export function plainNumbers(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plainNumbers);
   if (value instanceof Set) return new Set(Array.from(value, plainNumbers));
@@ -38,19 +38,19 @@ export function plainNumbers(value: unknown): unknown {
   return new Map(Array.from(value, ([key, item]) => [plainNumbers(key), plainNumbers(item)]));
 }
 
-/** Values as they stand in a document, and how many lists and maps there are among them. */
+/** Values encoded as msgpack, and the number of arrays and maps among them. */
 export interface PackedPart {
   readonly bytes: Uint8Array;
   readonly containers: number;
 }
 
-/** Values that were written ahead, or that could not be. */
+/** Values that were encoded in advance, or the original values if that was not possible. */
 export type WrittenPart = PackedPart | readonly unknown[];
 
 /**
- * A list or map that may be so long that making and writing it at once would stall whoever does it. It
- * knows how each part is made, and keeps what was written ahead; see {@link packAhead}. On the wire it is
- * as any other.
+ * A list or map that may be too long to build and encode at once without blocking the event loop. It
+ * generates its items lazily, and stores the parts that {@link packAhead} has encoded. On the wire it is an
+ * ordinary list or map.
  */
 export class LongValue {
   readonly type: "list" | "map";
@@ -65,10 +65,10 @@ export class LongValue {
   }
 
   /**
-   * A list.
+   * Creates a lazy list.
    *
-   * @param items - what it is made of; copied, so that the original may change meanwhile
-   * @param make - gives what to write for one of them, as late as possible
+   * @param items - copied, so the original may change afterwards
+   * @param make - converts an item to its wire value; called as late as possible
    * @example
    * ```ts
    * const squares = LongValue.list([1, 2, 3], (n) => n * n);
@@ -85,7 +85,7 @@ export class LongValue {
   }
 
   /**
-   * A map; as {@link LongValue.list}, but `make` gives a key and a value. Keys must differ.
+   * Creates a lazy map. Like {@link LongValue.list}, but `make` returns a unique key and a value.
    *
    * @example
    * ```ts
@@ -102,10 +102,9 @@ export class LongValue {
   }
 
   /**
-   * A map of pairs that are not even made before they are written. Of pairs with the same key the
-   * last one counts.
+   * Creates a map from an iterable that is not read until encoding. For duplicate keys, the last pair wins.
    *
-   * @param length - how many pairs there are; they must not change meanwhile
+   * @param length - the number of pairs, which must not change before they are encoded
    * @example
    * ```ts
    * const lengths = LongValue.pairs(2, new Map([["a", 1], ["bc", 2]]));
@@ -119,17 +118,17 @@ export class LongValue {
     return new LongValue("map", length, pairs[Symbol.iterator]());
   }
 
-  /** Makes the next item, or key and value, for whoever then {@link keep}s it; undefined: no more. */
+  /** Generates the next item or pair, which the caller must {@link keep}. Undefined at the end. */
   next(): readonly unknown[] | undefined {
     return this.#rest.next().value;
   }
 
-  /** Parts are kept in their order, and given as often as the value is written. */
+  /** Stores a part. Stored parts are reused, in order, each time the value is encoded. */
   keep(part: WrittenPart): void {
     this.#done.push(part);
   }
 
-  /** All parts; those that nobody wrote ahead are made now. */
+  /** Returns all parts, generating any that were not encoded in advance. */
   all(): readonly WrittenPart[] {
     for (let made = this.next(); made !== undefined; made = this.next()) this.keep(made);
     return this.#done;

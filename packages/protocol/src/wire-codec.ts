@@ -1,6 +1,5 @@
-// Messages to frames and back: frame 0 is the msgpack document, payloads follow as header and raw
-// frames, and a placeholder in the document gives their place. Corresponds to
-// `distributed.protocol.core`. It must not know what any message means.
+// Converts messages to frames and back, like `distributed.protocol.core`. Frame 0 is the msgpack document.
+// Each payload follows as a header and raw frames, and a placeholder in the document holds its frame index.
 import { isAcmeError, LimitError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
 import { unpackDocument } from "./msgpack-reader.js";
@@ -9,8 +8,8 @@ import { frameCountOf, Pickled, Serialized } from "./payloads.js";
 import { LongValue, type WholeFloat, type WrittenPart } from "./special-values.js";
 
 /**
- * What a message may hold. On the way out plain objects and Map are maps alike; on the way in
- * maps are always Map ({@link WireMap}). Python's tuples and lists are both arrays.
+ * A value that a message can contain. Plain objects and Map are both encoded as maps, which always decode
+ * to Map ({@link WireMap}). Python's tuples and lists are both arrays.
  */
 export type WireValue =
   | null
@@ -31,14 +30,14 @@ export type WireValue =
 export type WireMap = ReadonlyMap<WireValue, WireValue>;
 
 /**
- * Encodes one message into frames.
+ * Encodes one message into frames. Whole numbers are written as integers of up to 64 bits.
  *
- * @param message - a {@link WireValue}; message interfaces are accepted as they are, since an
- *   interface has no index signature. Whole numbers are written as integers of up to 64 bits.
- * @returns frame 0, the msgpack document, then headers and frames of the payloads, not copied
- * @throws WireFormatError naming the path of the first value that has no wire form: undefined, a
- *   function, a date, a class instance, a typed array other than Uint8Array, a circular object;
- *   LimitError if the document would be larger than a peer accepts
+ * @param message - a {@link WireValue}. The type also allows `object`, because message interfaces have no
+ *   index signature.
+ * @returns the msgpack document, followed by the payloads' headers and frames, which are not copied
+ * @throws WireFormatError with the path of the first value that cannot be encoded: undefined, a function, a
+ *   date, a class instance, a typed array other than Uint8Array, or a circular object
+ * @throws LimitError if the document would be larger than a peer accepts
  * @example
  * ```ts
  * const frames = encodeMessage({ op: "identity", reply: true });
@@ -63,13 +62,11 @@ function placePayload(value: object, frames: Uint8Array[]): Record<string, numbe
 /**
  * Decodes one message.
  *
- * @param frames - all frames of one message, the document first. Payload frames are kept by
- *   reference; nothing of the document is.
- * @param keepsFloats - floats that are whole numbers become {@link WholeFloat}, for who passes
- *   values on to Python; default: they become numbers like all others
- * @returns maps as Map, tagged sets as Set, enum members as their name, payloads as
- *   {@link Serialized} or {@link Pickled} undecoded; integers beyond 2^53 as bigint
- * @throws WireFormatError if the frames are no message, LimitError if a limit is exceeded
+ * @param frames - the document, then the payload frames. Only payload frames are kept by reference.
+ * @param keepsFloats - if true, whole floats become {@link WholeFloat}, for forwarding to Python
+ * @returns the message, with maps as Map, tagged sets as Set, enum members as names, integers beyond 2^53
+ *   as bigint, and payloads as undecoded {@link Serialized} or {@link Pickled}
+ * @throws WireFormatError if the frames are malformed, LimitError if a limit is exceeded
  */
 export function decodeMessage(frames: readonly Uint8Array[], keepsFloats = false): WireValue {
   const document = frames[0];
@@ -125,17 +122,18 @@ function untag(map: Map<unknown, unknown>): unknown {
   return map;
 }
 
-/** Values that are written together. */
+/** The number of values encoded between two yields. */
 const valuesAtOnce = 64;
-/** Long values are looked for so deep in a message. */
+/** The maximum depth at which a message is searched for long values. */
 const depthMax = 4;
 
 /**
- * Writes the {@link LongValue}s of a message ahead, so that little is left to do when it is sent.
- * One that is a part of another is written with that part.
+ * Encodes a message's {@link LongValue}s in advance, so that sending it is quick. A nested long value is
+ * encoded with the part that contains it.
  *
- * @param message - not changed, but for what its long values hold; each is written once
- * @returns gives way after each few parts; what is not asked for is written with the message
+ * @param message - unchanged, except that its long values store their encoded parts
+ * @returns a generator that yields after each small batch. If it is not run to the end, the rest is encoded
+ *   when the message is sent.
  * @example
  * ```ts
  * const reply = { squares: LongValue.list([1, 2, 3], (n) => n * n) };
@@ -162,7 +160,7 @@ function few(long: LongValue): unknown[] {
   return made;
 }
 
-/** What holds payloads can only be written with the message whose frames they become. */
+/** Values with payloads stay unencoded, because their frame indices depend on the whole message. */
 function written(values: readonly unknown[]): WrittenPart {
   try {
     return packPart(values);

@@ -1,6 +1,6 @@
-// The three messages that every task causes, written for many tasks at once: what a row of them has in
-// common stands once, the rest in a list per field. Only a way of writing between our own peers: cores
-// make and get dask's messages, and whatever is not the plain case travels as it is.
+// Columnar encoding of the three messages that every task causes. Consecutive similar messages become one,
+// with shared fields stored once and the others as lists. It is used only on the wire between acme peers:
+// cores see ordinary Dask messages, and messages that do not fit a layout are sent unchanged.
 import { LimitError, WireFormatError } from "../errors.js";
 import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
 import { concat, Serialized } from "../payloads.js";
@@ -9,14 +9,14 @@ import type { NativeRunSpec } from "./native-graph.js";
 import { bytes, count, key, list, type MessageOf, messageReader, name, number } from "./schema.js";
 import type { SchedulerToClient, SchedulerToWorker, WorkerToScheduler } from "./streams.js";
 
-/** Of each task a key and one small value, its arguments or its result: all values end to end. */
+/** A key and one small value (arguments or result) per task. The values are concatenated. */
 const keysAndValues = { keys: list(key), lengths: list(count), values: bytes };
 
 const columnMessages = {
   "compute-tasks": {
     ...keysAndValues,
     run_ids: list(count),
-    /** The first part of all priorities, and the second of each. */
+    /** The first priority component, which all tasks share. `orders` has each task's second component. */
     priority: number,
     orders: list(number),
     template: name,
@@ -39,7 +39,7 @@ type Table = MessageOf<typeof columnMessages>;
 type Of<Message, Op> = Extract<Message, { op: Op }>;
 
 /**
- * How the most frequent message of one direction is written in columns.
+ * The columnar codec for the most frequent message in one direction.
  *
  * @example
  * ```ts
@@ -50,10 +50,10 @@ type Of<Message, Op> = Extract<Message, { op: Op }>;
  */
 export interface Columns<Message> {
   readonly op: string;
-  /** The same messages in the same order, with each row of like ones as one. */
+  /** Combines consecutive similar messages into columnar messages, preserving order. */
   fold(messages: readonly { readonly op: string }[]): object[];
   /**
-   * Appends the messages that one of this op stands for.
+   * Expands a columnar message, and appends the individual messages to `into`.
    *
    * @throws WireFormatError or LimitError, before anything is appended
    */
@@ -63,11 +63,11 @@ export interface Columns<Message> {
 interface Layout<Message extends { op: string }, Folded extends Table> {
   readonly single: Message["op"];
   readonly op: Folded["op"];
-  /** Undefined: the message says more than columns can. */
+  /** Returns the message's value, or undefined if the message cannot be represented in columns. */
   valueOf(message: Message): Uint8Array | undefined;
-  /** Empty columns for messages like this one. */
+  /** Creates empty columns with the shared fields of `message`. */
   begin(message: Message): Folded;
-  /** Adds all but its key and value; false: it is not like the others. */
+  /** Appends all fields except key and value. Returns false if the shared fields differ. */
   add(table: Folded, message: Message): boolean;
   row(table: Folded, at: number, value: Uint8Array): Message;
 }
@@ -75,7 +75,7 @@ interface Layout<Message extends { op: string }, Folded extends Table> {
 function columns<Message extends { op: string; key: Table["keys"][0] }, Folded extends Table>(
   layout: Layout<Message, Folded>,
 ): Columns<Message> {
-  /** @returns where the row of like messages ends that begins at `from`; there, if it is empty */
+  /** Combines the similar messages starting at `from`. Returns the first index not consumed. */
   function foldRow(messages: readonly { op: string }[], from: number, into: object[]): number {
     const values: Uint8Array[] = [];
     let table: Folded | undefined;
@@ -133,13 +133,13 @@ function checked<Folded extends Table>(table: Folded): Folded {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
-// Shared, since nobody changes a message.
+// These can be shared, because messages are never mutated.
 const nothing = new Map<never, never>();
 const noBytes = new Uint8Array(0);
 
 const isEmpty = (map: unknown): boolean => map instanceof Map && map.size === 0;
 
-/** Calls of one function of ours that need no inputs and ask nothing of their worker. */
+/** Columns for `compute-task` messages that share a template and have no dependencies or restrictions. */
 export const computeTasks: Columns<SchedulerToWorker> = columns<
   Of<SchedulerToWorker, "compute-task">,
   Of<Table, "compute-tasks">
@@ -194,7 +194,7 @@ export const computeTasks: Columns<SchedulerToWorker> = columns<
   }),
 });
 
-/** Tasks that waited for nothing, with small results of one type. */
+/** Columns for `task-finished` messages with a single compute span and small results of one type. */
 export const tasksFinished: Columns<WorkerToScheduler> = columns<
   Of<WorkerToScheduler, "task-finished">,
   Of<Table, "tasks-finished">
@@ -228,7 +228,7 @@ export const tasksFinished: Columns<WorkerToScheduler> = columns<
     const start = startstops[0]!.get("start") as number;
     const stop = startstops[0]!.get("stop") as number;
     if (typename !== table.typename || stimulus_id !== table.stimulus_id) return false;
-    // Code of users may have replaced the clock of its thread.
+    // User code may have replaced its thread's clock.
     if (!Number.isFinite(start + stop)) return false;
     table.run_ids.push(run_id);
     table.starts.push(start);
@@ -254,7 +254,7 @@ export const tasksFinished: Columns<WorkerToScheduler> = columns<
   }),
 });
 
-/** Small results that go along. */
+/** Columns for `key-in-memory` messages that include a small result. */
 export const keysInMemory: Columns<SchedulerToClient> = columns<
   Of<SchedulerToClient, "key-in-memory">,
   Of<Table, "keys-in-memory">

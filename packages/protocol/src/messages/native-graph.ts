@@ -1,5 +1,5 @@
-// A task graph between our own peers: columnar, so that a map of 10^5 calls is a few buffers.
-// Only shapes live here; the client writes them, the scheduler core unfolds them.
+// The schema of the task graphs that acme clients send to the scheduler. The format is columnar, so a map
+// of 100,000 calls takes only a few buffers.
 import { fieldLimits } from "../limits.js";
 import { Serialized } from "../payloads.js";
 import {
@@ -21,7 +21,7 @@ import {
   serialized,
 } from "./schema.js";
 
-/** Where and how tasks may run; interned by the scheduler per distinct content. */
+/** Where and how tasks may run. The scheduler keeps one copy of equal constraints. */
 const constraintSpec = record({
   lang: optional(name),
   /** Addresses, names or hosts, as dask's `workers=`. */
@@ -35,11 +35,11 @@ const constraintSpec = record({
 });
 export type ConstraintSpec = ReturnType<typeof constraintSpec>;
 
-/** A function with its shared arguments, by content hash; `dependencies` are those arguments. */
+/** A function and its shared arguments, identified by hash. All its tasks share `dependencies`. */
 const taskTemplate = record({
   id: name,
   name,
-  /** Null: the sender knows that one of its own tasks still has it there. */
+  /** Null if the scheduler already holds the body for another of this client's tasks. */
   body: nullable(serialized),
   dependencies: list(count),
 });
@@ -59,38 +59,38 @@ export const nativeGraph = record({
   /** Two frames per slab: count + 1 little-endian u32 offsets, then the items concatenated. */
   items: serialized,
   buffers: nullable(serialized),
-  /** Sparse: for a task, which frames of `buffers` it needs, in order. */
+  /** Maps a task to the frames of `buffers` that it needs, in order. Tasks without buffers are omitted. */
   buffer_of: mapOf(count, list(count)),
-  /** Two frames, u32 offsets (n + 1) and u32 indices: below n a key of this graph, else external. */
+  /** Two frames: n + 1 u32 offsets, and u32 indices. Index i is keys[i] if i < n, else external[i - n]. */
   dependencies: nullable(serialized),
   /** Which of `keys` the client wants. */
   desired: either(literal("all"), list(count)),
   constraints: list(constraintSpec),
-  /** -1: no constraint. */
+  /** Index into `constraints`, or -1 for no constraint. */
   constraint_of: either(constraint, list(constraint)),
   retries: either(count, mapOf(count, count)),
   user_priority: either(number, mapOf(count, number)),
 });
 export type NativeGraph = ReturnType<typeof nativeGraph>;
 
-/** What one of our workers needs to run a task of a native graph. */
+/** The run spec that an acme worker receives for a task of a native graph. */
 export const nativeRunSpec = record({
   template: name,
   items: bytes,
   buffers: optional(serialized),
-  /** Run alone in a child process: this task was on a worker that died. */
+  /** True to run the task alone in a child process, because it was on a worker that died. */
   isolate: optional(bool),
 });
 export type NativeRunSpec = ReturnType<typeof nativeRunSpec>;
 
-/** What a task of an outline has of its own. */
+/** The size of each task's dummy arguments in `outlineGraph`. */
 const itemBytes = 4;
 
 /**
- * A graph that has only its shape: for warming up, for tests and measurements. Nobody can run its function.
+ * Builds a graph with a dummy function that cannot be run, for warm-up, tests and benchmarks.
  *
- * @param rows - for each task, which of the tasks of the graph are its inputs
- * @param given - what is to be otherwise
+ * @param rows - for each task, the indices of its dependencies
+ * @param given - fields that override the defaults
  */
 export function outlineGraph(
   keys: readonly string[],

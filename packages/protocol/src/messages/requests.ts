@@ -1,6 +1,5 @@
-// Requests (rpc): what a scheduler, a worker and a nanny answer, with dask's ops and field names.
-// Replies are plain wire values, described beside each op where they are not a simple status. What each
-// does is decided where it is answered.
+// Schemas of the RPC requests to schedulers, workers and nannies, with Dask's op and field names. "acme
+// only" marks extensions to Dask's protocol. Replies have no schema, and are described in comments.
 import {
   amount,
   anything,
@@ -32,15 +31,15 @@ import {
 import { workerStatus } from "./streams.js";
 
 /**
- * Raised with every change after which an older peer would misunderstand a newer one. Peers say
- * theirs when they register.
+ * The version of acme's protocol extensions, which peers send when they register. Increment it whenever an
+ * older peer would misunderstand a newer one.
  */
 export const acmeProtocol = 1;
 
-/** The first release of dask whose peers are let in: year and month. */
+/** The oldest Dask release whose clients and workers are accepted, as year and month. */
 export const oldestDask = [2025, 4] as const;
 
-/** Whether a release such as `"2024.8.1"` is older than that; false for what is no number. */
+/** Checks whether a release such as `"2024.8.1"` predates `oldestDask`. False if it cannot be parsed. */
 export function isOldDask(release: string): boolean {
   const [year = Number.NaN, month = Number.NaN] = release.split(".").map(Number);
   return year < oldestDask[0] || (year === oldestDask[0] && month < oldestDask[1]);
@@ -51,7 +50,7 @@ const workers = optional(list(workerName));
 const timeout = optional(duration);
 const workerGrouping = literal("address", "host", "name", "job");
 
-/** In dask `key` is a pickled function, which is refused. */
+/** Options for choosing workers to close. A pickled function as `key`, which Dask allows, is rejected. */
 const closeOptions = {
   memory_ratio: optional(amount),
   n: optional(integer),
@@ -61,18 +60,18 @@ const closeOptions = {
   attribute: optional(literal("address", "host", "name")),
 };
 
-/** Ours: a cluster asks about the workers of one language, in the jobs that are its own. */
+/** acme only: restricts a cluster manager's query to workers of one language, in its own jobs. */
 const ownWorkers = { lang: optional(name), jobs: optional(list(name)) };
 
-/** Workers, clients, their data and what tasks are at. */
+/** Requests about workers, clients, data and task states. */
 const schedulerRequests = {
-  /** → the cluster's self-description; `n_workers` −1 lists all workers, 0 none. */
+  /** Returns a description of the cluster. `n_workers` −1 lists all workers, and 0 lists none. */
   identity: { n_workers: optional(integer) },
   "register-client": {
     client: name,
     versions: optional(anything),
     acme: optional(integer),
-    /** Ours: it reads messages in columns. */
+    /** acme only: true if the client accepts columnar messages. */
     columns: optional(bool),
   },
   "register-worker": {
@@ -92,14 +91,14 @@ const schedulerRequests = {
     extra: mapOf(name, anything),
     stimulus_id: name,
     server_id: optional(name),
-    /** Ours: what a worker that comes back already holds and runs; empty at first. */
+    /** acme only: the stored results and running tasks of a reconnecting worker. */
     held: optional(mapOf(key, byteCount)),
     running: optional(mapOf(key, count)),
-    /** Ours: a `compute-task` with the run id of what it runs needs no `free-keys` before it. */
+    /** acme only: a running task can be reassigned under its run id without a prior `free-keys`. */
     resumes: optional(bool),
-    /** Ours: how many workers its last scheduler had; 0 at first. */
+    /** acme only: the worker count of the previous scheduler, or 0 on first registration. */
     workers: optional(count),
-    /** Ours: it reads messages in columns, and answers them in kind. */
+    /** acme only: true if the worker accepts columnar messages, and then sends them too. */
     columns: optional(bool),
   },
   register_nanny: { address: name },
@@ -109,82 +108,82 @@ const schedulerRequests = {
     metrics: mapOf(name, anything),
     executing: optional(mapOf(key, seconds)),
     extensions: optional(anything),
-    /** Ours: an old process under the same address must not refresh the new one. */
+    /** acme only: distinguishes this worker from an old process at the same address. */
     server_id: optional(name),
-    /** Ours: the call that each running task of a map is at. */
+    /** acme only: the current call number of each running map task. */
     calls: optional(mapOf(key, count)),
   },
-  /** → {status, data: {key: Serialized}} or {status: "error", keys} */
+  /** Returns {status, data: {key: Serialized}} or {status: "error", keys}. */
   gather: { keys: list(key), serializers: optional(anything) },
-  /** → [keys] */
+  /** Returns the list of keys. */
   scatter: {
     data: mapOf(key, payload),
     workers,
     client: name,
     broadcast: optional(either(bool, slotCount)),
-    // A text may also be a clock's, such as "01:00:00", which the shell reads.
+    // A string may also be in clock format, such as "01:00:00", which the shell parses.
     timeout: optional(either(name, duration)),
   },
   who_has: { keys: optional(list(key)) },
   has_what: { workers },
-  /** → {key: bytes}; `summary`, the default: {prefix: bytes} */
+  /** Returns {prefix: bytes}, or {key: bytes} if `summary` is false. */
   nbytes: { keys: optional(list(key)), summary: optional(bool) },
   processing: { workers },
   ncores: { workers },
-  /** `lang`, which is ours: only of workers that run this language. */
+  /** `lang` (acme only) selects the workers of one language. */
   ncores_running: { workers, lang: optional(name) },
-  /** → {address: reply} of a request that every worker answers. */
+  /** Sends the request `msg` to every worker, and returns {address: reply}. */
   broadcast: {
     msg: anything,
     workers,
     hosts: optional(list(name)),
     nanny: optional(bool),
     on_error: optional(literal("raise", "return", "return_pickle", "ignore")),
-    /** Ours: a worker that has not answered by then has failed. */
+    /** acme only: a worker that does not reply within this time counts as failed. */
     timeout: optional(seconds),
     serializers: optional(anything),
   },
   proxy: { msg: anything, worker: name, serializers: optional(anything) },
   unregister: { address: name, stimulus_id: optional(name) },
-  /** → {address: identity of the retired worker} */
+  /** Returns {address: identity} for the retired workers. */
   retire_workers: {
     workers,
     names: optional(list(either(name, number))),
     close_workers: optional(bool),
     remove: optional(bool),
-    // Without workers and names: how workers_to_close is asked for them.
+    // Passed to workers_to_close if neither `workers` nor `names` is given.
     ...closeOptions,
-    // Ours: what runs there may end first.
+    // acme only: lets running tasks finish first.
     drain: optional(bool),
-    // Ours: if nobody can take what only it holds, it works on, waits for somebody, or drops it.
+    // acme only: what the worker does if no other worker can take over its unique results.
     untaken: optional(literal("stay", "wait", "drop")),
-    // Ours: the workers of a job leave at one moment, or all stay.
+    // acme only: retires all workers of a job at once, or none of them.
     together: optional(bool),
     stimulus_id: optional(name),
   },
-  /** → how many workers the work at hand could use; `key` as below, both are ours. */
+  /** Returns how many workers the current workload could use. `key` and `nthreads` are acme only. */
   adaptive_target: {
     target_duration: optional(either(amount, name)),
     key: optional(workerGrouping),
     nthreads: optional(count),
     ...ownWorkers,
   },
-  /** → [attribute] of workers that could go; in dask `key` is a function. */
+  /** Returns the `attribute` of each worker that could be retired. */
   workers_to_close: { ...closeOptions, ...ownWorkers },
-  /** Ours → {version, workers, next_task}: every worker in a few words; null: as at `version`. */
+  /** acme only: returns {version, workers, next_task}. `workers` is null if unchanged since `version`. */
   worker_sights: { version: optional(name) },
-  /** Ours: → [numbers] of the calls of a map that are among the longest runs. */
+  /** acme only: returns the numbers of a map's calls that are among the longest-running tasks. */
   longest_calls: { map: name },
-  /** Ours: → [[key, worker, milliseconds so far]] of the tasks that are running. */
+  /** acme only: returns [[key, worker, elapsed milliseconds]] for the running tasks. */
   running_tasks: {},
   /**
-   * Ours: who starts workers tells how many may still come, and in words why others are not here;
-   * `never`: some will not come as long as nobody asks for something else.
+   * acme only: a cluster manager reports how many workers may still start, and why others are missing.
+   * `never` means that some will not start unless the user requests something different.
    */
   expect_workers: { cluster: name, coming: count, why: optional(text), never: optional(bool) },
   /**
-   * Ours: the batch jobs that may have processes, according to the queue. A task that a silent worker of such a
-   * job has started does not start elsewhere. `started` adds tasks from the time of an earlier scheduler.
+   * acme only: reports the batch jobs that may still have processes. A task started by an unresponsive
+   * worker of such a job is not started elsewhere. `started` adds tasks begun under an earlier scheduler.
    */
   running_jobs: {
     jobs: list(name),
@@ -197,7 +196,7 @@ const schedulerRequests = {
     wait_for_workers: optional(bool),
     stimulus_id: optional(name),
   },
-  /** → {address: "OK" | "removed" | "timed out"} */
+  /** Returns {address: "OK" | "removed" | "timed out"}. */
   restart_workers: {
     workers,
     client: optional(name),
@@ -213,8 +212,8 @@ const schedulerRequests = {
     client: optional(name),
   },
   /**
-   * Ours → {key: [address]}: the client will put data on these workers; the scheduler counts on it
-   * already. Nobody for a key: no worker can take it now. `except`: whom the client cannot reach.
+   * acme only: returns {key: [address]}, the workers to upload to, and registers the data there at once. A
+   * key has no address if no worker can take it now. `except` lists workers that the client cannot reach.
    */
   place_data: {
     nbytes: mapOf(key, byteCount),
@@ -225,31 +224,31 @@ const schedulerRequests = {
   },
   add_keys: { worker: name, keys: list(key) },
   set_resources: { worker: name, resources: mapOf(name, amount) },
-  /** dask's shape: {key: [worker, …]} or null to lift the restriction. */
+  /** As in Dask, `worker` maps each key to its allowed workers, or to null to lift the restriction. */
   set_restrictions: { worker: mapOf(key, nullable(either(name, list(workerName)))) },
-  /** What a worker makes its part of a P2P shuffle from → {status: "OK", run_spec} or an error. */
+  /** Returns {status: "OK", run_spec}, from which a worker sets up its part of a shuffle, or an error. */
   shuffle_get: { id: name, worker: name },
   shuffle_get_or_create: { shuffle_id: name, key, worker: name },
-  /** The task belongs to the worker that has its partition. */
+  /** Restricts a task to the worker that holds its partition. */
   shuffle_restrict_task: { id: name, run_id: integer, key, worker: name },
-  /** All inputs are handed over → null once every participant has heard of it. */
+  /** Reports that all inputs have been sent. Returns null once every participant has been notified. */
   shuffle_barrier: { id: name, run_id: integer, consistent: bool },
   get_task_status: { keys: list(key) },
   get_story: { keys_or_stimuli: list(key) },
-  /** Ours: why is this task not running? → text */
+  /** acme only: returns text that explains why a task is not running. */
   explain: { key },
   set_metadata: { keys: list(key), value: asSent },
   get_metadata: { keys: list(key), default: optional(asSent) },
   versions: {},
-  /** `successor`, which is ours: another scheduler has taken its place, and its peers go there. */
+  /** `successor` (acme only) means that a new scheduler has taken over, and peers should connect to it. */
   terminate: { successor: optional(bool) },
 };
 
 const worker = {
   identity: {},
-  /** → {status: "OK", data} and the peer then says "OK", or {status: "busy"} */
+  /** Returns {status: "OK", data}, which the caller acknowledges with "OK", or {status: "busy"}. */
   get_data: { keys: list(key), who, serializers: optional(anything) },
-  /** → {status: "OK", nbytes} */
+  /** Returns {status: "OK", nbytes}. */
   update_data: { data: mapOf(key, payload) },
   gather: { who_has: mapOf(key, list(name)) },
   free_keys: { keys: list(key), stimulus_id: optional(name) },
@@ -258,7 +257,7 @@ const worker = {
   versions: {},
   get_logs: { n: optional(count) },
   get_story: { keys_or_stimuli: list(key) },
-  /** → a tree of samples; seconds since the epoch, and the name of a function */
+  /** Returns a tree of samples. Times are in seconds since the epoch, and `key` is a function name. */
   profile: {
     start: optional(number),
     stop: optional(number),
@@ -285,9 +284,9 @@ const moment = optional(either(number, name));
 const pickle = either(bytes, payload);
 const plugin = { plugin: bytes, name, idempotent: optional(bool) };
 
-/** By which people look after a cluster: where data lies, plugins, profiles, logs, dumps. */
+/** Administrative requests: data placement, plugins, profiles, logs and dumps. */
 const operations = {
-  /** → nil, or {status: "partial-fail", keys} of data that nobody holds */
+  /** Returns nil, or {status: "partial-fail", keys} with the keys that no worker holds. */
   replicate: {
     keys: list(key),
     n: optional(integer),
@@ -296,44 +295,44 @@ const operations = {
     delete: optional(bool),
     stimulus_id,
   },
-  /** → {status: "OK"} or {status: "partial-fail", keys} */
+  /** Returns {status: "OK"} or {status: "partial-fail", keys}. */
   rebalance: { keys: optional(list(key)), workers, stimulus_id },
-  /** → what the method of the memory manager returns: nil, or whether it runs. */
+  /** Controls the Active Memory Manager. Returns a boolean for "running", and nil otherwise. */
   amm_handler: { method: literal("start", "stop", "run_once", "running") },
-  /** → {address: reply} of the workers that are there; later ones get it when they register. */
+  /** Returns {address: reply} for current workers. Later workers get the plugin when they register. */
   register_worker_plugin: plugin,
   unregister_worker_plugin: { name },
   register_nanny_plugin: plugin,
   unregister_nanny_plugin: { name },
-  /** A pickled object of Python: only that of `upload_file` is taken, by those who unfold graphs. */
+  /** Only the plugin of `upload_file` is accepted, for the processes that materialize graphs. */
   register_scheduler_plugin: plugin,
   unregister_scheduler_plugin: { name },
-  /** → {status: "OK", result} of a pickled function, which runs in a Python beside the scheduler. */
+  /** Runs a pickled function in the scheduler's Python helper, and returns {status: "OK", result}. */
   run_function: {
     function: pickle,
     args: optional(anything),
     kwargs: optional(anything),
     wait: optional(bool),
   },
-  /** The same again and again: refused, but for the progress bars of dask itself. */
+  /** In Dask, runs a function periodically. Rejected here, except for Dask's own progress bars. */
   feed: {
     function: optional(pickle),
     setup: optional(pickle),
     teardown: optional(pickle),
     interval: optional(either(number, name)),
   },
-  /** Ours → a number for `last_count` of the report; until then workers take samples. */
+  /** acme only: starts profiling, and returns the `last_count` to pass to `performance_report`. */
   start_performance_report: {},
-  /** → a page about what ran since `start`, as text. */
+  /** Returns an HTML report of the tasks that ran since `start`. */
   performance_report: {
     start: optional(number),
     last_count: optional(count),
     code: optional(text),
     mode: optional(text),
   },
-  /** → {address: {key: frames}} of what runs; `keys`: only of these and what they wait for. */
+  /** Returns {address: {key: frames}} for running tasks, or only for `keys` and their dependencies. */
   call_stack: { keys: optional(list(key)) },
-  /** → a tree of samples, merged or {address: tree} */
+  /** Returns a merged tree of samples, or {address: tree}. */
   profile: {
     workers,
     scheduler: optional(bool),
@@ -343,15 +342,15 @@ const operations = {
     stop: optional(number),
     key: optional(name),
   },
-  /** → [[level, line]] of this scheduler, `logs` is the same */
+  /** Returns the scheduler's log as [[level, line]]. `logs` is an alias. */
   get_logs: { n: optional(count) },
   logs: { n: optional(count) },
-  /** → {address: [[level, line]]} */
+  /** Returns {address: [[level, line]]}. */
   worker_logs: { n: optional(count), workers, nanny: optional(bool) },
   log_event: { topic: either(name, list(name)), msg: asSent },
-  /** → [[seconds, message]] of a topic, or {topic: [[seconds, message]]} */
+  /** Returns [[seconds, message]] for one topic, or {topic: [[seconds, message]]} for all. */
   events: { topic: optional(name) },
-  /** → [{key, worker, status, nbytes, thread, type, typename, startstops, …}] */
+  /** Returns [{key, worker, status, nbytes, thread, type, typename, startstops, …}]. */
   get_task_stream: {
     start: moment,
     stop: moment,
@@ -359,21 +358,21 @@ const operations = {
     start_index: optional(count),
   },
   get_task_stream_index: {},
-  /** → {prefix: {memory, erred, released, processing, waiting}} */
+  /** Returns {prefix: {memory, erred, released, processing, waiting}}. */
   get_task_prefix_states: {},
-  /** → identity without metrics; then ["add", {workers}] and ["remove", address] as they happen */
+  /** Returns the identity without metrics, then streams ["add", {workers}] and ["remove", address]. */
   subscribe_worker_status: {},
-  /** → {scheduler, workers, versions}: all that everybody knows, for a file. */
+  /** Returns {scheduler, workers, versions}, a full dump of the cluster's state. */
   get_cluster_state: { exclude: optional(list(name)) },
-  /** Into a file of the scheduler's machine; other URLs need a Python library: refused. */
+  /** Writes the dump to a local file. Other URLs are rejected, because they need a Python library. */
   dump_cluster_state_to_url: { url: text, exclude: optional(list(name)), format: optional(name) },
-  /** → {disk, memory, network}: bytes per second by size, averages over the workers. */
+  /** Returns {disk, memory, network}: bytes per second by data size, averaged over the workers. */
   benchmark_hardware: {},
-  /** → Pickled: what a task of a Python client does, for running it elsewhere. */
+  /** Returns the pickled run spec of a Python task, so that it can be run elsewhere. */
   get_runspec: { key },
-  /** → the key of the task that failed first, on which these keys depend; nil if none failed. */
+  /** Returns the key of the task whose failure caused these keys to fail, or nil if none failed. */
   get_error_cause: { keys: list(key) },
-  /** → the name by which it is stopped; samples are taken each `interval` seconds. */
+  /** Starts sampling every `interval` seconds, and returns the key for `memory_sampler_stop`. */
   memory_sampler_start: {
     client: name,
     measure: literal(
@@ -388,16 +387,16 @@ const operations = {
     ),
     interval: number,
   },
-  /** → [[seconds since the epoch, bytes]] */
+  /** Returns [[seconds since the epoch, bytes]]. */
   memory_sampler_stop: { key: name },
-  /** → seconds since the epoch since when nothing happens; nil while something does. */
+  /** Returns the time at which the cluster became idle, in epoch seconds, or nil while it is busy. */
   check_idle: {},
-  /** What every server of dask answers. */
+  /** Every Dask server supports `echo` and `dump_state`. */
   echo: { data: optional(asSent) },
   dump_state: { exclude: optional(list(name)) },
 };
 
-/** Their reply hands something over, or says so: a caller that waits no longer must still read it. */
+/** Requests that transfer an item or a lease. A caller that cancels one must still read its reply. */
 export const withdrawableOps: ReadonlySet<string> = new Set([
   "variable_get",
   "queue_get",
@@ -406,12 +405,11 @@ export const withdrawableOps: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * What dask's scheduler extensions are asked: variables, queues, events, semaphores, locks of several
- * names, datasets and metadata of tasks. Names are whatever Python can hash and the wire can carry, so
- * they are keys.
+ * Requests to Dask's scheduler extensions: variables, queues, events, semaphores, multi-locks, datasets and
+ * task metadata. A name can be any hashable, serializable Python value, so names are read as keys.
  */
 const extensionRequests = {
-  /** Either `key`, of a future, or `data`. */
+  /** Has either the `key` of a future, or `data`. */
   variable_set: {
     name: key,
     key: optional(key),
@@ -419,27 +417,27 @@ const extensionRequests = {
     timeout,
     client: optional(name),
   },
-  /** → {type: "msgpack", value} or {type: "Future", value: key, token, state, exception?, …} */
+  /** Returns {type: "msgpack", value} or {type: "Future", value: key, token, state, exception?, …}. */
   variable_get: { name: key, client: optional(name), timeout },
   queue_create: { name: key, maxsize: optional(capacity) },
   queue_put: { name: key, key: optional(key), data: optional(asSent), timeout },
-  /** → a record as of `variable_get` without token; with `batch` a list of them */
+  /** Returns a record like that of `variable_get` but without a token, or a list of them with `batch`. */
   queue_get: { name: key, timeout, batch: optional(either(bool, integer)) },
   queue_qsize: { name: key },
-  /** → whether it was set in time */
+  /** Returns whether the event was set before the timeout. */
   event_wait: { name: key, timeout },
   event_set: { name: key },
   event_clear: { name: key },
   event_is_set: { name: key },
   semaphore_register: { name: key, max_leases: capacity, lease_timeout: timeout },
-  /** → whether there was a lease in time; the same id asked twice is one lease */
+  /** Returns whether a lease was acquired in time. Repeating a `lease_id` does not take a second lease. */
   semaphore_acquire: { name: key, timeout, lease_id: name },
   semaphore_release: { name: key, lease_id: name },
   semaphore_refresh_leases: { name: key, lease_ids: list(name) },
   semaphore_close: { name: key },
-  /** → leases that are held */
+  /** Returns the number of leases held. */
   semaphore_value: { name: key },
-  /** → whether `num_locks` of the locks were got in time */
+  /** Returns whether `num_locks` of the locks were acquired in time. */
   multi_lock_acquire: {
     locks: list(key),
     id: name,
@@ -447,7 +445,7 @@ const extensionRequests = {
     num_locks: optional(count),
   },
   multi_lock_release: { id: name },
-  /** `uid` comes on the client's stream too: what it sent there before is seen first. */
+  /** Waits for `uid` to arrive on the client's stream, so that earlier messages are handled first. */
   publish_put: {
     names: list(key),
     keys: list(list(key)),
@@ -458,24 +456,25 @@ const extensionRequests = {
   },
   publish_delete: { names: list(key), client: name, uid: name },
   publish_list: {},
-  /** → [{data, keys} or nil] */
+  /** Returns {data, keys} or nil for each name. */
   publish_get: { names: list(key) },
   start_task_metadata: { name },
-  /** → {metadata: {key: …}, state: {key: …}} of the tasks that came and ended since the start */
+  /** Returns {metadata: {key: …}, state: {key: …}} for tasks submitted and ended during collection. */
   stop_task_metadata: { name: optional(name) },
 };
 
 export type ExtensionRequest = MessageOf<typeof extensionRequests>;
 
-/** All of {@link ExtensionRequest}, for who passes them on unread. */
+/** The ops of all {@link ExtensionRequest}s, for code that only forwards them. */
 export const extensionOps = Object.keys(extensionRequests) as readonly ExtensionRequest["op"][];
 
 const scheduler = { ...operations, ...schedulerRequests, ...extensionRequests };
 
 export type SchedulerRequest = MessageOf<typeof scheduler>;
 /**
- * Whom a cluster's question is about; default: all workers. Those of another `lang` are not counted,
- * nor are its tasks. Those outside `jobs` take work and data, but it can neither start nor end them.
+ * Selects the workers that a cluster manager's query covers (default: all). Workers and tasks of another
+ * `lang` are ignored. Workers outside `jobs` can take tasks and data, but the manager cannot start or stop
+ * them.
  */
 export type OwnWorkers = {
   [K in keyof typeof ownWorkers]?:

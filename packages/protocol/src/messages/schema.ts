@@ -1,13 +1,13 @@
-// How a decoded message becomes a typed object: one reader per field, one schema per op.
-// Readers check and convert, and keep nothing that they have not looked at whole. This
-// room knows no op by name. Outgoing messages are plain objects of the same types.
+// Building blocks for message schemas, which turn decoded messages into typed objects. Each field has a
+// reader that fully validates and converts its value. Outgoing messages are plain objects of the same
+// types.
 import { LimitError, WireFormatError } from "../errors.js";
 import { taskKey, type WireKey } from "../key.js";
 import { fieldLimits } from "../limits.js";
 import { Pickled, Serialized } from "../payloads.js";
 import { plainNumber, plainNumbers, WholeFloat } from "../special-values.js";
 
-/** What a field takes, as data: for those who make messages of every op, such as a fuzzer. */
+/** Describes the values that a field accepts, for tools that generate messages, such as the fuzzer. */
 export type Shape =
   | { readonly type: "anything" | "text" | "boolean" | "bytes" | "key" }
   | { readonly type: "integer" | "number"; readonly min: number; readonly max: number }
@@ -27,7 +27,7 @@ export interface Field<T> {
 const shaped = <T>(shape: Shape, read: (value: unknown, path: string) => T): Field<T> =>
   Object.assign(read, { shape });
 
-/** A field that may be absent; marked so that types can tell. */
+/** A field that may be absent. The `optional` flag makes this visible to the type system. */
 export interface OptionalField<T> extends Field<T | undefined> {
   readonly optional: true;
 }
@@ -59,19 +59,19 @@ function refuse(path: string, wanted: string, value: unknown): never {
   throw new WireFormatError(`Expected ${wanted} at ${path}, got ${got}`, { path });
 }
 
-/** Whatever it is, it is sent on inside other messages, so its depth is bounded. */
+/** Accepts any value. Its depth is limited, because it may be forwarded inside other messages. */
 export const anything: Field<unknown> = shaped({ type: "anything" }, (value, path) => {
   if (typeof value !== "object" || value === null) return value ?? null;
   return checkDepth(value, path, 1) ? plainNumbers(value) : value;
 });
 
-/** What its user gets back as it was: a float stays one, also where it is whole. */
+/** Like `anything`, but keeps whole floats as floats, for values that are returned to the user. */
 export const asSent: Field<unknown> = shaped({ type: "anything" }, (value, path) => {
   if (typeof value === "object" && value !== null) checkDepth(value, path, 1);
   return value ?? null;
 });
 
-/** Returns whether there is a {@link WholeFloat} in it. */
+/** Enforces the depth limit, and returns whether the value contains a {@link WholeFloat}. */
 function checkDepth(value: object, path: string, depth: number): boolean {
   if (depth > fieldLimits.looseDepth) {
     throw new LimitError(`looseDepth at ${path}`, depth, fieldLimits.looseDepth, "nest it less");
@@ -89,7 +89,7 @@ function checkDepth(value: object, path: string, depth: number): boolean {
   return found;
 }
 
-/** A field whose values are told apart by one look, so that alternatives need no trying. */
+/** A field with a cheap type test, so that `either` can choose it without catching errors. */
 export interface PlainField<T> extends Field<T> {
   readonly is: (value: unknown) => boolean;
 }
@@ -108,13 +108,13 @@ export const text = plain<string>(
   (value) => typeof value === "string",
 );
 
-/** A user's word on an order. The order holds whatever was given; a number is told as text, other things not. */
+/** A user's note, such as a cancel reason. Never rejected: objects become "unknown", other values text. */
 export const remark: Field<string> = shaped(anything.shape, (given) => {
   const value = plainNumber(given);
   return typeof value === "object" ? "unknown" : String(value);
 });
 
-/** Python passes on what its user wrote, which may be 0 or 1. */
+/** Also accepts 0 and 1, because Python clients forward the user's value unchanged. */
 export const bool: PlainField<boolean> = Object.assign(
   (value: unknown, path: string): boolean => {
     if (typeof value === "boolean") return value;
@@ -123,7 +123,7 @@ export const bool: PlainField<boolean> = Object.assign(
   { is: (value: unknown) => typeof value === "boolean", shape: { type: "boolean" } as const },
 );
 
-/** Text that is remembered or logged: an address, an id, a topic. */
+/** A string of limited length, for values that are stored or logged, such as addresses, ids and topics. */
 export const name: PlainField<string> = Object.assign(
   (value: unknown, path: string): string => {
     const { length } = text(value, path);
@@ -133,7 +133,7 @@ export const name: PlainField<string> = Object.assign(
   { is: text.is, shape: text.shape },
 );
 
-/** An integer within bounds, both included; Python may have it as a float. */
+/** An integer within inclusive bounds. Python may send it as a float. */
 export function integerIn(min: number, max: number): PlainField<number> {
   const isAny = min === -most && max === most;
   const wanted = isAny ? "an integer" : `an integer from ${min} to ${max}`;
@@ -151,7 +151,7 @@ export function integerIn(min: number, max: number): PlainField<number> {
 export const integer = integerIn(-most, most);
 export const count = integerIn(0, most);
 
-/** How many there may be; for "any number" people write `math.inf` or `sys.maxsize`. */
+/** A maximum count. Huge values are clamped, since users pass `math.inf` or `sys.maxsize` for no limit. */
 export const capacity: Field<number> = shaped(integer.shape, (given, path) => {
   const value = plainNumber(given);
   const isHuge = (typeof value === "number" || typeof value === "bigint") && value > most;
@@ -185,7 +185,7 @@ export const number = numberIn(-Number.MAX_VALUE, Number.MAX_VALUE);
 export const amount = numberIn(0, Number.MAX_VALUE);
 export const seconds = numberIn(-fieldLimits.seconds, fieldLimits.seconds);
 
-/** Our payload, or one that only Python can open. */
+/** A serialized or pickled payload. */
 export const payload = plain<Serialized | Pickled>(
   { type: "payload" },
   "a payload",
@@ -198,7 +198,7 @@ export const serialized = plain<Serialized>(
   (value) => value instanceof Serialized,
 );
 
-/** A task key; refused here when it cannot be one, so that cores never meet a bad key. */
+/** A task key. Invalid keys are rejected here, so that cores never see them. */
 export const key: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
   const { length } = canonicalKey(value, path);
   if (length > fieldLimits.keyLength) {
@@ -207,7 +207,7 @@ export const key: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
   return value as WireKey;
 });
 
-/** Of a task that the peer gives up or asks for: one that is too long is simply not there. */
+/** A key that is only released or looked up. An overlong key is accepted, and simply matches no task. */
 export const anyKey: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
   canonicalKey(value, path);
   return value as WireKey;
@@ -218,7 +218,7 @@ function canonicalKey(value: unknown, path: string): string {
   return typeof value === "string" ? value : taskKey(value);
 }
 
-/** Reads a part of a field. Its own path is made once it is refused, and not for each that is fine. */
+/** Reads an element of a list or map. For speed, the element's path is only built on failure. */
 function partOf<T>(field: Field<T>, value: unknown, path: string, part: number | string): T {
   try {
     return field(value, path);
@@ -227,7 +227,7 @@ function partOf<T>(field: Field<T>, value: unknown, path: string, part: number |
   }
 }
 
-/** dask sends sets, tuples and lists of keys for the same field. */
+/** Also accepts a set, because Dask sends sets, tuples and lists for the same field. */
 export function list<T>(item: Field<T>): Field<T[]> {
   return shaped({ type: "list", of: item.shape }, (value, path) => {
     const given = value instanceof Set ? [...value] : value;
@@ -238,7 +238,7 @@ export function list<T>(item: Field<T>): Field<T[]> {
   });
 }
 
-/** What needs no conversion is kept as it came: all of it has been looked at. */
+/** Validates every entry, and returns the original map if no entry needs conversion. */
 export function mapOf<K, V>(keyField: Field<K>, valueField: Field<V>): Field<Map<K, V>> {
   const shape: Shape = { type: "map", key: keyField.shape, of: valueField.shape };
   return shaped(shape, (value, path) => {
@@ -269,7 +269,7 @@ export function literal<const T extends string>(...allowed: readonly T[]): Plain
   );
 }
 
-/** The first where it fits at a glance, else the second. */
+/** Reads a value with `first` if it passes that field's type test, and with `second` otherwise. */
 export function either<A, B>(first: PlainField<A>, second: Field<B>): Field<A | B> {
   return shaped<A | B>(
     { type: "either", first: first.shape, second: second.shape },
@@ -278,8 +278,8 @@ export function either<A, B>(first: PlainField<A>, second: Field<B>): Field<A | 
 }
 
 /**
- * One text for each way in which Python names a worker: a text, a number (the names of dask's local
- * workers), or a pair of host and port.
+ * Converts any Python form of a worker name to a string. Python may send a string, a number (the names of
+ * Dask's local workers), or a pair of host and port.
  *
  * @example
  * ```ts
@@ -338,14 +338,14 @@ function compile(fields: Fields): Compiled {
 
 /** Turns decoded maps into the messages of one direction. */
 export interface MessageReader<M> {
-  /** @throws WireFormatError for a known op with bad fields, or a value that is no message */
+  /** @throws WireFormatError if the value is not a message, or has a known op with invalid fields */
   read(value: unknown): M | UnknownOp;
   readonly ops: readonly string[];
-  /** What the fields of each op take. */
+  /** The field shapes of each op. */
   readonly shapes: ReadonlyMap<string, Readonly<Record<string, Shape>>>;
 }
 
-/** A well-formed message whose op this side does not know: the shell logs it and goes on. */
+/** A well-formed message with an unknown op. The shell logs and ignores it. */
 export interface UnknownOp {
   op: null;
   name: string;
@@ -398,9 +398,8 @@ function secondsOf(text: string): number | undefined {
 }
 
 /**
- * A duration as dask's clients write them: seconds as a number, or text such as "30 s" or "200ms". Read
- * as seconds, so that nobody behind the schema parses text again; a negative time is one that has
- * passed.
+ * A duration in seconds, sent as a number or as text such as "30 s" or "200ms". Text is converted here, so
+ * that later code only sees numbers. A negative duration has already expired.
  */
 export const duration: Field<number> = Object.assign(
   (given: unknown, path: string): number => {

@@ -1,6 +1,5 @@
-// The batched streams between scheduler and workers, and between scheduler and clients, both
-// directions, op by op with dask's field names. No meaning here: what a message does is decided in the
-// cores.
+// Schemas of the stream messages that the scheduler exchanges with workers and clients, with Dask's op and
+// field names. "acme only" marks extensions to Dask's protocol.
 import { nativeGraph, nativeRunSpec } from "./native-graph.js";
 import {
   amount,
@@ -32,11 +31,13 @@ import {
 } from "./schema.js";
 
 /**
- * How a process or thread ended that ran a task, in a word, so that nobody need read messages meant for
- * people. `memory`: its memory limit, or its heap, was too small. `killed`: by SIGKILL, which the system
- * sends when the machine has none left. `crashed`: by another signal, as native code does.
- * `ended`: it exited by itself. `failed`: it could not be spoken with. `gone`: the worker was lost
- * with it, and nobody could tell.
+ * The machine-readable cause of death of the process or thread that ran a task:
+ * - `memory`: it exceeded its memory or heap limit.
+ * - `killed`: it received SIGKILL, which the system sends when the machine is out of memory.
+ * - `crashed`: it received another signal, typically from native code.
+ * - `ended`: it exited by itself.
+ * - `failed`: communication with it failed.
+ * - `gone`: the whole worker was lost, so the cause is unknown.
  */
 export type Death = (typeof deaths)[number];
 
@@ -45,7 +46,7 @@ export const deaths = ["memory", "killed", "crashed", "ended", "failed", "gone"]
 const startStop = mapOf(name, anything);
 const wireBytes = either(bytes, payload);
 
-/** Statuses a worker reports, dask's words. */
+/** The statuses that a worker can report, as named by Dask. */
 export const workerStatus = literal(
   "init",
   "running",
@@ -75,12 +76,12 @@ const workerMessages = {
     thread: optional(anything),
     startstops: list(startStop),
     stimulus_id: name,
-    /** Between our own peers: the value itself when it is small. */
+    /** acme only: the result itself, if it is small. */
     result: optional(serialized),
   },
   "task-erred": {
     key,
-    /** A Python worker says -1 of an input that it cannot open. */
+    /** A Python worker sends -1 for a dependency that it cannot deserialize. */
     run_id: integerIn(-1, Number.MAX_SAFE_INTEGER),
     exception: wireBytes,
     traceback: nullable(wireBytes),
@@ -89,11 +90,11 @@ const workerMessages = {
     thread: optional(anything),
     startstops: list(startStop),
     stimulus_id: name,
-    /** Ours: the executor died with the task. */
+    /** acme only: true if the executor died while running the task. */
     died: optional(bool),
-    /** Ours: and how. */
+    /** acme only: how the executor died. */
     death: optional(literal(...deaths)),
-    /** Ours: what its function was called with, shortened. */
+    /** acme only: the function's arguments, truncated. */
     arguments_text: optional(text),
   },
   "release-worker-data": { key, keys: optional(list(key)), stimulus_id: name },
@@ -102,12 +103,12 @@ const workerMessages = {
   reschedule: { key, stimulus_id: name },
   "request-refresh-who-has": { keys: list(key), stimulus_id: name },
   "steal-response": { key, state: nullable(name), stimulus_id: name },
-  /** `reason` is ours: why it is paused, for people. */
+  /** `reason` (acme only) explains to users why the worker is paused. */
   "worker-status-change": {
     status: workerStatus,
     stimulus_id: name,
     reason: optional(text),
-    /** Ours, with `closing_gracefully`: the worker stays until its running tasks have ended. */
+    /** acme only, with `closing_gracefully`: the worker stays until its running tasks have ended. */
     drain: optional(bool),
   },
   "log-event": { topic: either(name, list(name)), msg: asSent },
@@ -136,22 +137,22 @@ const messagesToWorker = {
     nbytes: mapOf(key, byteCount),
     stimulus_id: name,
   },
-  /** `abort` is ours: stop it even when it runs. */
+  /** `abort` (acme only) stops the task even if it is running. */
   "cancel-compute": { key, stimulus_id: name, abort: optional(bool) },
   "steal-request": { key, stimulus_id: name },
   "refresh-who-has": { who_has: mapOf(key, list(name)), stimulus_id: name },
   "worker-status-change": {
     status: workerStatus,
     stimulus_id: name,
-    /** Ours, with `closing_gracefully`: the worker takes no more tasks from a later scheduler either. */
+    /** acme only, with `closing_gracefully`: the worker must not accept tasks from any later scheduler. */
     drain: optional(bool),
   },
   "remove-worker": { worker: name, stimulus_id: name },
-  /** A run of a P2P shuffle is over; only for workers that have a part in it. */
+  /** Aborts a run of a P2P shuffle. Sent only to participating workers. */
   "shuffle-fail": { shuffle_id: name, run_id: count, message: text },
   close: { reason: optional(text) },
   "close-stream": {},
-  /** Ours: once per worker, before the first task that uses it. */
+  /** acme only: sent once per worker, before the first task that uses the template. */
   "task-template": { id: name, name, body: serialized },
   "forget-template": { id: name },
 };
@@ -161,7 +162,7 @@ export type SchedulerToWorker = MessageOf<typeof messagesToWorker>;
 export const workerToScheduler = messageReader(workerMessages);
 export const schedulerToWorker = messageReader(messagesToWorker);
 
-/** Of dask's scheduler extensions, whose requests stand in requests.ts. */
+/** Stream messages of Dask's scheduler extensions. Their requests are in requests.ts. */
 const extensionMessages = {
   "variable-future-received-confirm": { name: key, key, token: name },
   variable_delete: { name: key },
@@ -174,21 +175,21 @@ const extensionMessages = {
 const failure = {
   exception: wireBytes,
   traceback: nullable(wireBytes),
-  /** Ours: the same as text, since the scheduler cannot open the payloads. */
+  /** acme only: the error as text, because the scheduler cannot decode the payloads. */
   exception_text: optional(text),
   traceback_text: optional(text),
 };
 
 const clientMessages = {
   "update-graph": {
-    /** Ours; `sequence` counts the graph updates of one client, so that a repeat is harmless. */
+    /** acme only. `sequence` numbers a client's graph updates, so that resending one is harmless. */
     graph: optional(nativeGraph),
     sequence: optional(count),
-    /** Ours: an earlier scheduler had it, so that workers may hold its results, ... */
+    /** acme only: true if an earlier scheduler had this graph, so workers may hold its results. */
     again: optional(bool),
-    /** ... and some of its tasks, by index, have failed. */
+    /** acme only: the tasks that failed under the earlier scheduler, by index. */
     failed: optional(mapOf(count, record(failure))),
-    /** dask's: opaque until a Python peer unfolds it. */
+    /** A Dask client's graph, which is opaque until a Python process materializes it. */
     expr_ser: optional(payload),
     keys: list(key),
     internal_priority: optional(mapOf(key, number)),
@@ -202,11 +203,11 @@ const clientMessages = {
   "client-releases-keys": { keys: list(anyKey) },
   "client-desires-keys": {
     keys: list(anyKey),
-    /** Ours: these are all that this client wants; what it wanted before is released. */
+    /** acme only: true if the list is complete, so that the client's other keys are released. */
     all: optional(bool),
-    /** Ours: an earlier scheduler knew them. */
+    /** acme only: true if the keys come from an earlier scheduler. */
     again: optional(bool),
-    /** In whose name, if not its own; only "fire-and-forget" is known. */
+    /** The client on whose behalf the keys are desired. Only "fire-and-forget" is recognized. */
     client: optional(name),
   },
   "cancel-keys": {
@@ -215,19 +216,19 @@ const clientMessages = {
     reason: optional(remark),
     msg: optional(remark),
   },
-  /** Ours: nobody waits for these now, so they run after all others; or somebody does again. */
+  /** acme only: runs these tasks last, since they are not awaited. `postponed: false` reverts this. */
   "postpone-keys": { keys: list(key), postponed: bool },
   /**
-   * Ours: of the work whose keys begin with `name` so many tasks are left, sent or not, and they could
-   * keep so many slots busy, of workers of `lang` (default `js`).
+   * acme only: reports how many `tasks` with the key prefix `name` remain, including those not yet
+   * submitted, and how many `slots` they could use on workers of `lang` (default `js`).
    */
   "remaining-tasks": { name, tasks: count, slots: count, lang: optional(name) },
   "report-key": { key: anyKey },
   "update-data": { who_has: mapOf(key, list(name)), nbytes: mapOf(key, byteCount) },
   "heartbeat-client": {},
-  /** `keep` is ours: the stream stays open for the next client. */
+  /** `keep` (acme only) leaves the stream open for the next client. */
   "close-client": { keep: optional(bool) },
-  /** Ours: the next client of a stream that was kept. Its fields are those of the request. */
+  /** acme only: registers the next client on a stream that was kept open. Fields as in the request. */
   "register-client": { client: name, versions: optional(anything), acme: integerIn(1, 2 ** 31) },
   "close-stream": {},
   "subscribe-topic": { topic: name },
@@ -235,26 +236,26 @@ const clientMessages = {
   ...extensionMessages,
 };
 
-/** Why our clients' keys are cancelled that the scheduler has never heard of. */
+/** The cancel reason sent to acme clients for keys that the scheduler does not know. */
 export const unknownKeyReason = "unknown key";
 
-/** Why keys are cancelled that need others which the scheduler does not have; dask says the same. */
+/** The cancel reason for tasks whose dependencies the scheduler does not have. Dask uses the same text. */
 export const lostInputsReason = "lost dependencies";
 
-/** Dask's reason of a `close` to all workers, when the scheduler ends. Ours adds `": "` and why. */
+/** The `close` reason sent to workers when the scheduler shuts down. acme appends `": "` and the cause. */
 export const schedulerCloseReason = "scheduler-close";
 
 const messagesToClient = {
-  /** `known` is ours: the scheduler has heard what this client wants before. */
+  /** `known` (acme only) is true if the scheduler already has this client's desired keys. */
   "stream-start": { warning: optional(text), error: optional(text), known: optional(bool) },
   "graph-received": { sequence: count },
   "key-in-memory": {
     key,
     type: optional(wireBytes),
     workers: optional(list(name)),
-    /** Ours: the size of a large value. */
+    /** acme only: the size of a large value. */
     nbytes: optional(byteCount),
-    /** Ours: the value, when it is small and this client wanted it at that moment. */
+    /** acme only: the value, if it is small and this client desired it when the task finished. */
     result: optional(serialized),
   },
   "lost-data": { key },
@@ -265,7 +266,7 @@ const messagesToClient = {
   event: { topic: name, event: anything },
   "adjust-heartbeat-interval": { interval: number },
   error: { message: optional(text) },
-  /** Ours says why, or that the stream is `kept` for the next client. */
+  /** acme adds the `reason`, or `kept` if the stream stays open for the next client. */
   "stream-closed": { reason: optional(text), kept: optional(bool) },
   close: {},
 };

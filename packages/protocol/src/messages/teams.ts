@@ -1,5 +1,5 @@
-// Between the members of a team of MPI processes, of which the first listens, and whoever asks them for
-// a call. What members compute with goes through MPI, not here.
+// Schemas of the control messages of an MPI team. The first member exchanges them with the other members
+// and with the tasks that request calls. Application data goes through MPI instead.
 import {
   amount,
   bool,
@@ -15,7 +15,7 @@ import {
   text,
 } from "./schema.js";
 
-/** What a function may ask about its call; the same on all members. */
+/** The call information available to the user's function. It is the same on all members. */
 const context = record({
   task_id: count,
   seed: count,
@@ -28,23 +28,23 @@ const context = record({
 const toTeam = {
   /** From a member, once: its rank, process and host. */
   member: { rank: count, pid: count, host: name },
-  /** From a member, every second: what its function waits for in MPI, since when and for how many bytes. */
+  /** From a member, every second: the MPI operation that it is blocked in, with duration and size. */
   heartbeat: {
     waiting: nullable(record({ operation: name, for_ms: amount, bytes: count })),
   },
   /** From a member: `value` is what it threw, or its result if it is the call's first member. */
   ended: { call: count, failed: bool, value: optional(serialized) },
-  /** From a member: why it ends now. */
+  /** From a member: the reason why it is exiting. */
   gone: { how: text },
-  /** From a member: what its function writes. */
+  /** From a member: output printed by its function. */
   printed: { call: count, text },
-  /** From a task: make this call on so many members. */
+  /** From a task: run this call on `ranks` members. */
   call: { call: count, ranks: count, context, template: serialized, items: serialized },
   cancel: { call: count },
 };
 
 const fromTeam = {
-  /** To a member: which ones make a call. The first gets it, and hands it on through MPI. */
+  /** To a member: run a call on `members`. The first gets the payloads, and shares them through MPI. */
   run: {
     call: count,
     members: list(count),
@@ -52,21 +52,21 @@ const fromTeam = {
     template: optional(serialized),
     items: optional(serialized),
   },
-  /** To a member: nobody waits for this call any more. */
+  /** To a member: the call was cancelled. */
   abort: { call: count },
   /** To a member, in answer to its heartbeat. */
   heartbeat: {},
-  /** To a member: the team ends. */
+  /** To a member: the team is shutting down. */
   leave: {},
   /** To a task: the value of the first member. */
   returned: { call: count, value: serialized },
   /** To a task: the first error of a member. */
   threw: { call: count, value: serialized },
-  /** To a task: the members wait for each other. */
+  /** To a task: the members are deadlocked. */
   stuck: { call: count, reason: text },
-  /** To a task: the team ends before the call has. */
+  /** To a task: the team exited before the call finished. */
   lost: { call: count, reason: text },
-  /** To a task: what a member has written. */
+  /** To a task: output printed by a member. */
   wrote: { call: count, text },
 };
 
