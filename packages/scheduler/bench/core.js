@@ -5,7 +5,7 @@
 import { Serialized } from "@acme/protocol";
 import { clearOutbox, newOutbox, newState, step } from "../dist/core/index.js";
 
-/** Tasks of 10 µs, one after another. */
+/** Returns the timings of consecutive tasks of 10 µs each. */
 const ranAt = (nowMs, place) => [
   new Map([
     ["action", "compute"],

@@ -1,5 +1,5 @@
-// The flags of `acme-scheduler`: those of `dask scheduler`, by the same names. What cannot apply
-// here is refused by name. Turns flags into options and starts nothing.
+// Defines the flags of `acme-scheduler` and converts them to server options. They have the same names as
+// those of `dask scheduler`, and unsupported Dask flags are rejected with an explicit error.
 
 import { interfaceAddress, plaintextWarning, readSecurity, type SecurityFiles } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
@@ -34,7 +34,7 @@ export interface Flags extends SecurityFiles {
   logLevel: NonNullable<SchedulerServerOptions["logLevel"]>;
 }
 
-/** The command line; parsing it throws UsageError for what is refused. */
+/** Builds the command-line parser, which throws UsageError for unsupported flags. */
 export function command(): Command {
   const many = (value: string, before: string[]) => [...before, value];
   const program = new Command("acme-scheduler")
@@ -76,7 +76,7 @@ export function command(): Command {
   return withDasksOwn(program).exitOverride();
 }
 
-/** Flags that only Python's scheduler can follow; asking for what they leave out is fine. */
+/** Adds the flags that only Dask's scheduler supports. Turning those features off is accepted. */
 function withDasksOwn(program: Command): Command {
   const refuse = (name: string) => () => {
     throw new UsageError(`${name} is an option of dask scheduler and is not supported`);
@@ -111,8 +111,10 @@ export function jobOf({ job, jobRestarts = "0" }: Flags): JobLife | undefined {
 }
 
 /**
- * @param warn - gets what the user should know of the certificates
- * @param configured - certificates of the configuration, for want of flags
+ * Converts the flags to server options.
+ *
+ * @param warn - receives warnings about the certificates
+ * @param configured - certificates from the configuration, used if the flags name none
  * @throws UsageError naming the flag
  */
 export function optionsOf(
@@ -131,7 +133,7 @@ export function optionsOf(
   refusePlaintext(listen, insecure);
   return {
     listen,
-    // Whoever names a port expects it to be that one.
+    // Never replace a port that the user chose explicitly.
     movesIfTaken: flags.port === undefined && !flags.host.some((host) => /[^:]:\d+\/?$/.test(host)),
     security,
     httpAddress: flags.dashboard ? dashboardAddress : null,
@@ -144,7 +146,7 @@ export function optionsOf(
   };
 }
 
-/** Nobody gets a scheduler that anybody can command without having asked for it. */
+/** Rejects unencrypted addresses without `--insecure`, since anyone could run code through them. */
 function refusePlaintext(listen: readonly string[], insecure: boolean): void {
   const plain = listen.find((address) => plaintextWarning(address) !== undefined);
   if (plain === undefined || insecure) return;
@@ -158,15 +160,15 @@ const split = (list: string | undefined): string[] =>
   list === undefined ? [] : list.split(",").map((item) => item.trim());
 
 interface ListenFlags {
-  /** Names, addresses or URIs; none: this machine only. */
+  /** Names, addresses or URIs. If empty, the scheduler listens on loopback only. */
   readonly hosts: readonly string[];
-  /** At least one; used for hosts that name none. */
+  /** At least one protocol, used for hosts without a scheme. */
   readonly protocols: readonly string[];
-  /** One per protocol; none: dask's 8786 for the first protocol, a free one for others. */
+  /** One port per protocol. If empty, the first protocol uses 8786 and the others any free port. */
   readonly ports: readonly string[];
 }
 
-/** The flags do not name an address to listen on. */
+/** Thrown when the flags do not describe a valid address to listen on. */
 class ListenFlagsError extends AcmeError {
   readonly code = "LISTEN_FLAGS";
 }
@@ -193,7 +195,7 @@ function portOf(text: string): number {
   );
 }
 
-/** A host may bring its own scheme and port; a port of its own must not contradict --port. */
+/** Builds a listen address. A host may include a scheme and a port, which must agree with --port. */
 function addressOf(text: string, protocol: string, port: number, asked: readonly string[]): string {
   const uri = /^(?:([a-z]+):\/\/)?(.*)$/.exec(text) as RegExpExecArray;
   const scheme = uri[1] ?? protocol;

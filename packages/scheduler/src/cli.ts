@@ -1,9 +1,10 @@
-// The command `acme-scheduler`: a small process that runs the scheduler in a child, and starts it again
-// at the same place when that was killed. It lives as long, so it must load next to nothing.
+// The entry point of `acme-scheduler`: a supervisor that runs the scheduler in a child process, and
+// restarts it at the same address if it is killed. The supervisor stays resident, so it must load very
+// little code.
 //
-// It does so unless `--no-restart` says otherwise, also below systemd or in a batch job: without it, who
-// has no supervisor loses a cluster to one kill for want of memory. Who has one loses nothing but a few
-// MB: what ends this process ends the scheduler too, and theirs starts both anew.
+// Supervision is on unless `--no-restart` is given, because one out-of-memory kill would otherwise destroy
+// the cluster. Under systemd or a batch system it only costs a few MB: killing this process also stops the
+// scheduler, and the outer supervisor restarts both.
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import {
@@ -20,8 +21,9 @@ const command = fileURLToPath(new URL("../../bin/acme-scheduler.js", import.meta
 const say = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`);
 
 /**
- * Left to itself, glibc raises this limit after the first large block, and each thread of V8 keeps what
- * it has once needed to compile. Dask's nannies set it for their workers too.
+ * Makes glibc return freed memory to the system. By default it raises this threshold after the first large
+ * allocation, so each V8 thread keeps the memory that it once used for compiling. Dask's nannies also set
+ * it.
  */
 const givesMemoryBack = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
 
@@ -36,7 +38,7 @@ function supervise(): void {
     const child = fork(command, process.argv.slice(2), { env });
     let listens = false;
     pass = (signal) => child.connected && child.send(signal);
-    // It was not there yet, and leaves nothing behind if it is told.
+    // Forward signals that arrived before this child existed, so that it can clean up and exit.
     asked.forEach(pass);
     child.on("message", (former: Belongings) => {
       // Node under `--watch` and preloaded modules use the channel too.
@@ -53,7 +55,7 @@ function supervise(): void {
       else startAgain(signal ?? `it ended with code ${code}`);
     });
     child.on("error", ({ message }) => {
-      // Something could not be told to one that has just died, whose end is told as well.
+      // A send failed because the child has just died. The exit handler deals with that.
       if (child.pid !== undefined) return;
       if (life.former !== undefined) return startAgain(message);
       say(message);
@@ -72,7 +74,7 @@ function supervise(): void {
     process.exitCode = 1;
   };
 
-  /** What killed the last one, such as a machine without memory, may keep the next one from starting. */
+  /** Retries if forking fails, since the cause of the crash (such as low memory) may persist. */
   const startOrWait = () => {
     try {
       start();
@@ -81,7 +83,7 @@ function supervise(): void {
     }
   };
 
-  // Until a scheduler listens, a signal ends this process as any other, and with it the child.
+  // Installed once a scheduler listens. Before that, a signal simply kills this process and the child.
   const heedSignals = () => {
     for (const signal of endingSignals) {
       process.on(signal, () => {
@@ -93,7 +95,7 @@ function supervise(): void {
   start();
 }
 
-/** Whoever waits for this process is told what became of the scheduler's. */
+/** Exits with the same code or signal as the scheduler process. */
 function endLike(code: number | null, signal: NodeJS.Signals | null): void {
   if (signal === null) process.exit(code);
   process.removeAllListeners(signal);

@@ -1,5 +1,5 @@
-// Which cluster a scheduler of the command line belongs to: finds or makes its directory, announces
-// the scheduler there, and leaves nothing wrong behind. Starts no scheduler.
+// Finds or creates the cluster directory of a scheduler started from the command line, writes its contact
+// file, and cleans up when it exits.
 import type { Security } from "@acme/comm";
 import {
   type Certificates,
@@ -21,26 +21,26 @@ import type { FormerCluster } from "./life.js";
 
 export interface ClusterFlags {
   readonly name?: string | undefined;
-  /** Certificates of the command line; the cluster has these instead of its own. */
+  /** Certificates from the command line, which replace the cluster's own. */
   readonly security?: Security | undefined;
-  /** A scheduler that runs there goes on until this one has announced itself. */
+  /** True to replace a running scheduler, which continues until the new contact file is written. */
   readonly takesOver?: boolean | undefined;
-  /** It leaves the default cluster to others, and gets one that is removed when it ends. */
+  /** True to use a temporary cluster, removed on exit, instead of the default cluster. */
   readonly isTemporary?: boolean | undefined;
   /** The batch job that this scheduler runs in. */
   readonly job?: JobLife | undefined;
-  /** The process that it goes with, if nobody named it. */
+  /** The process to whose lifetime a temporary cluster is tied. */
   readonly pid: number;
-  /** That of a scheduler in whose place this one comes. */
+  /** The cluster of the crashed scheduler that this one replaces. */
   readonly former?: FormerCluster | undefined;
 }
 
 /**
- * The named cluster, else the default one. When that has a scheduler already, an unnamed scheduler
- * gets a cluster that goes with it.
+ * Claims the named cluster, or else the default cluster. If the default cluster already has a scheduler,
+ * creates a temporary cluster instead.
  *
- * @throws ClusterNameError if the cluster that was named has a scheduler, and what is wrong with
- *   its directory
+ * @throws ClusterNameError if the named cluster already has a scheduler. Problems with the directory are
+ *   also thrown.
  */
 export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster> {
   const { security, job, pid, former, takesOver = false } = flags;
@@ -59,15 +59,15 @@ export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster>
   }
 }
 
-/** How a scheduler came by its cluster. */
+/** Describes how a scheduler obtained its cluster. */
 interface Claim {
-  /** Whether the directory goes with the scheduler. */
+  /** True if the directory is removed when the scheduler exits. */
   readonly passes: boolean;
-  /** Whose place is taken, if it still runs. */
+  /** The scheduler being replaced, if it is still running. */
   readonly predecessor: Contact | null;
-  /** Another scheduler had it, and has not ended in good order. */
+  /** True if an earlier scheduler used the cluster and has not shut down cleanly. */
   readonly isInherited: boolean;
-  /** Process of an unnamed scheduler, which has the default cluster unless another one is faster. */
+  /** The pid of an unnamed scheduler, which may still lose the race for the default cluster. */
   readonly unnamedPid?: number | undefined;
 }
 
@@ -84,7 +84,7 @@ function hasContact(name: string): boolean {
   try {
     return openClusterDirectory(name).contact() !== null;
   } catch (error) {
-    // Whoever claims it says what is wrong with it.
+    // The error is reported later, when the directory is claimed.
     if (isAcmeError(error)) return false;
     throw error;
   }
@@ -92,7 +92,7 @@ function hasContact(name: string): boolean {
 
 /** The cluster of one scheduler. */
 export class SchedulersCluster {
-  /** Both are others after `announce`, if a scheduler that has no name either was faster. */
+  /** `announce` replaces both fields if another unnamed scheduler took the default cluster first. */
   directory: ClusterDirectory;
   claim: Claim;
   #announced: ContactSource | undefined;
@@ -112,7 +112,7 @@ export class SchedulersCluster {
       this.#announced = source;
     } catch (error) {
       if (pid === undefined || !isTaken(error)) throw error;
-      // It listens with these credentials by now.
+      // Reuse the credentials, because the scheduler is already listening with them.
       this.directory = createPassingCluster("scheduler", { certificates, token, pid });
       this.claim = passing;
       this.announce(source);
@@ -120,10 +120,10 @@ export class SchedulersCluster {
   }
 
   /**
-   * Takes back what must not outlive the scheduler.
+   * Removes the temporary cluster directory, or the contact file of a permanent cluster.
    *
-   * @param locksAreHeld - the contact file stays, as after a sudden death, so that the next scheduler
-   *   knows of an earlier one
+   * @param locksAreHeld - if true, the contact file is kept, as after a crash, so that the next scheduler
+   *   knows that it had a predecessor
    */
   release(locksAreHeld: boolean): void {
     if (this.claim.passes) removePassingCluster(this.directory);

@@ -1,5 +1,5 @@
-// What dask's configuration says about its scheduler (`distributed.scheduler`), as options of this
-// one. What cannot apply here is named, unless it is set to what dask has anyway.
+// Converts Dask's `distributed.scheduler` configuration to scheduler options. Warns about unsupported
+// settings, unless they have Dask's default value.
 
 import type { SecurityFiles } from "@acme/comm";
 import { type Config, describeOrigin, loadConfig } from "@acme/config";
@@ -8,7 +8,7 @@ import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
 
 const section = "distributed.scheduler";
 
-/** Read below, or by clients alone. */
+/** The supported settings, which are read either in this file or by clients. */
 const applied = new Set([
   "allowed-failures",
   "bandwidth",
@@ -28,7 +28,7 @@ const byMeasure = "prefetching is sized from measured task durations";
 const noPython = "this scheduler runs no Python";
 const ownPage = "this scheduler has its own dashboard";
 
-/** What else dask has, with its default, and why it has no effect. */
+/** Unsupported Dask settings, each with its default and the reason why it has no effect. */
 const without = new Map<string, readonly [usual: unknown, why: string]>([
   ["contact-address", [null, "set --host to the address that others are to use"]],
   ["default-data-size", ["1kiB", "workers report the size of each result"]],
@@ -73,8 +73,10 @@ type Configured = Pick<
 >;
 
 /**
- * @param warn - hears of each setting that has no effect
- * @throws ConfigError naming the file of a value that makes no sense
+ * Reads the scheduler options from the configuration.
+ *
+ * @param warn - called for each setting that has no effect
+ * @throws ConfigError naming the file that contains an invalid value
  */
 export function configuredSettings(config: Config, warn: (text: string) => void): Configured {
   for (const [name, value] of leaves(config.get(section, {}), "")) {
@@ -85,7 +87,7 @@ export function configuredSettings(config: Config, warn: (text: string) => void)
     warn(`the setting ${section}.${name}${place} has no effect: ${why}`);
   }
   const path = (name: string) => `${section}.${name}`;
-  /** What is not set keeps the scheduler's own default, which null is not. */
+  /** Omits an option that is not configured, so that it keeps its default. Null would override that. */
   const set = <K extends string, T>(name: string, key: K, read: (path: string) => T) =>
     config.has(path(name)) ? ({ [key]: read(path(name)) } as { [_ in K]: T }) : {};
   const duration = (at: string) => config.getDurationMs(at, null);
@@ -107,9 +109,9 @@ export function configuredSettings(config: Config, warn: (text: string) => void)
 }
 
 /**
- * The options of a scheduler with dask's configuration below them: what is given counts more.
+ * Merges explicit options with Dask's configuration. The explicit options take precedence.
  *
- * @param warn - hears of each setting that has no effect
+ * @param warn - called for each setting that has no effect
  * @throws ConfigError
  */
 export function withSettings(
@@ -123,7 +125,7 @@ export function withSettings(
 
 function durationsOf(config: Config, path: string): Map<string, number> {
   const given = config.get<Record<string, unknown> | null>(path) ?? {};
-  // By the value itself: names of functions may have dots in them.
+  // Parse each value under a fixed key, because function names may contain dots.
   return new Map(
     Object.entries(given).map(([name, value]) => {
       const one = config.with({ [section]: { "one-duration": value } });
@@ -132,7 +134,7 @@ function durationsOf(config: Config, path: string): Map<string, number> {
   );
 }
 
-/** Settings with a value, by dotted names as dask writes them. */
+/** Yields each setting's value under its dotted Dask name. */
 function* leaves(tree: unknown, before: string): Iterable<[string, unknown]> {
   for (const [key, value] of Object.entries(tree ?? {})) {
     const name = `${before}${key.replaceAll("_", "-")}`;
@@ -142,13 +144,13 @@ function* leaves(tree: unknown, before: string): Iterable<[string, unknown]> {
   }
 }
 
-// Certificates that the files of dask's configuration name for its scheduler, which clients and
-// workers on this machine then have from there too. Variables do not count: in a shell that was
-// prepared for one cluster of ours they name its certificates, which are not those of the next.
+// The variables that locate configuration files. Certificates are read only from those files, which local
+// clients and workers also use. Other variables are ignored, because a shell set up for one acme cluster
+// would pass its certificates on to the next.
 
 const places = ["DASK_CONFIG", "DASK_ROOT_CONFIG", "ACME_CONFIG", "ACME_ROOT_CONFIG"];
 
-/** Nothing where no certificate or no authority is named. */
+/** Returns the configured TLS files, or an empty object unless both a certificate and a CA are set. */
 export function configuredCertificates(
   env: Readonly<Record<string, string | undefined>>,
   homeDir: string,

@@ -1,5 +1,5 @@
-// Public API of this package; nothing else is reachable from outside. Hosting a scheduler in a
-// thread, which needs little of the rest, has an entry of its own: `@acme/scheduler/host`.
+// The public API of this package. Hosting a scheduler in a thread has a separate, smaller entry point:
+// `@acme/scheduler/host`.
 export type { LogLevel } from "./shell/log.js";
 export {
   type SchedulerEnd,

@@ -1,19 +1,19 @@
-// What the process that watches a scheduler and the scheduler's own tell each other. Loads nothing, so
-// that the first of them stays small.
+// The messages between the supervisor process (cli.ts) and the scheduler process. This file has no run-time
+// imports, so that the supervisor stays small.
 import type { SchedulerPlace } from "./shell/scheduler-server.js";
 
-/** Has the scheduler's process know that it is watched; its text is a {@link Life}. */
+/** The environment variable that marks a supervised scheduler. Its value is a {@link Life} as JSON. */
 export const lifeVariable = "ACME_SCHEDULER_LIFE";
 
-/** One of the lives of a scheduler. */
+/** The information that the supervisor passes to each scheduler process that it starts. */
 export interface Life {
-  /** The process that users know, and that signals go to. */
+  /** The supervisor's pid, which users see and send signals to. */
   readonly pid: number;
-  /** What the one before had, which was killed. */
+  /** The addresses and cluster of the previous scheduler process, if it crashed. */
   readonly former?: Belongings | undefined;
 }
 
-/** What the next one takes over, so that all who know this one find it. */
+/** The addresses and cluster that a restarted scheduler reuses, so that its peers can find it. */
 export interface Belongings {
   readonly place: SchedulerPlace;
   readonly cluster: FormerCluster;
@@ -21,14 +21,14 @@ export interface Belongings {
 
 export interface FormerCluster {
   readonly folder: string;
-  /** It goes with its scheduler. */
+  /** True if the cluster directory is removed when the scheduler exits. */
   readonly passes: boolean;
 }
 
-/** The answer to {@link Belongings}: from now on signals are passed on. */
+/** The supervisor's reply to {@link Belongings}, which confirms that it now forwards signals. */
 export const heard = "heard";
 
-/** Signals that ask a scheduler to end. USR2: how Grid Engine announces that a job will be killed. */
+/** The shutdown signals and their exit codes. Grid Engine sends SIGUSR2 before it kills a job. */
 export const exitCodeOf = { SIGINT: 130, SIGTERM: 143, SIGUSR2: 140 } as const;
 
 export type EndingSignal = keyof typeof exitCodeOf;

@@ -1,5 +1,5 @@
-// The scheduler of the command `acme-scheduler`, with the flags of `dask scheduler`. Beside cli.ts, which
-// watches it, the only file of this package that may use signals, the environment and process exit.
+// The scheduler process of the `acme-scheduler` command. This file and its supervisor, cli.ts, are the only
+// files in this package that may use signals, the environment and process exit.
 
 import { addressTowards, RpcPool, type Security, type SecurityFiles } from "@acme/comm";
 import { homeFolder } from "@acme/config";
@@ -29,21 +29,21 @@ import { parseHttpAddress } from "./shell/http-door.js";
 import { hostScheduler } from "./shell/scheduler-host.js";
 import type { SchedulerServer } from "./shell/scheduler-server.js";
 
-/** For the scheduler whose place this one takes to answer. */
+/** How long to wait for a replaced scheduler to answer `terminate`. */
 const relieveMs = 10_000;
 
-/** Undefined: no process of ours watches this one. */
+/** Undefined if this process has no supervisor. */
 const watched = process.env[lifeVariable];
 const life: Life = watched === undefined ? { pid: process.pid } : JSON.parse(watched);
 if (watched !== undefined) stayWithWatcher();
 
 function stayWithWatcher(): void {
-  // Processes that this one starts are others.
+  // Child processes must not inherit the variable.
   delete process.env[lifeVariable];
   process.on("disconnect", followWatcher);
   if (!process.connected) followWatcher();
   process.channel?.unref();
-  // It ends the watcher, or nobody.
+  // Leave SIGHUP to the supervisor. If that exits, this process follows.
   process.on("SIGHUP", () => {});
 }
 
@@ -78,7 +78,7 @@ async function main(): Promise<void> {
   const succeeds = life.former !== undefined || cluster.claim.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
-  // Before anybody can find it: who has read its file may end it at once.
+  // Install the handlers first, because a signal may arrive as soon as the contact file is written.
   endOnSignals(scheduler);
   if (flags.temporary) endWithInput(scheduler);
   await tellWatcher(scheduler, cluster);
@@ -87,7 +87,7 @@ async function main(): Promise<void> {
     announce(scheduler, cluster, flags);
     const { predecessor } = cluster.claim;
     if (predecessor !== null) await relieve(predecessor, security);
-    // It may have another directory now, if somebody else was faster.
+    // Report again, because the directory changes if another scheduler took the default cluster first.
     await tellWatcher(scheduler, cluster);
   } catch (error) {
     await scheduler.close("it could not be announced");
@@ -113,14 +113,14 @@ function endOnSignals(scheduler: SchedulerServer): void {
   const heed = heeding(scheduler);
   for (const signal of endingSignals) process.on(signal, heed);
   if (watched === undefined) return;
-  // A terminal and systemd send a signal to both processes, which is one request all the same.
+  // Count forwarded signals separately, because terminals and systemd signal both processes at once.
   const heedWatcher = heeding(scheduler);
   process.on("message", (said) => {
     if (said !== heard) heedWatcher(said as EndingSignal);
   });
 }
 
-/** The system closes the pipe however the program at its other end dies, also by SIGKILL. */
+/** Closes the scheduler when stdin closes, which happens even if the parent is killed with SIGKILL. */
 function endWithInput(scheduler: SchedulerServer): void {
   const close = () => void scheduler.close("the program that started it has ended");
   process.stdin.on("end", close).on("error", close).resume();
@@ -129,15 +129,15 @@ function endWithInput(scheduler: SchedulerServer): void {
 function heeding(scheduler: SchedulerServer): (signal: EndingSignal) => void {
   const asked = new Set<EndingSignal>();
   return (signal) => {
-    // Whoever asks a second time does not want to wait.
+    // A repeated signal forces an immediate exit.
     if (asked.has(signal)) process.exit(exitCodeOf[signal]);
     asked.add(signal);
-    // Whoever supervises it may start it again.
+    // An external supervisor may restart the scheduler.
     void scheduler.close(`the scheduler received ${signal}`, { mayReturn: true });
   };
 }
 
-/** Resolves when signals to the process that users know reach this one. */
+/** Sends the addresses and cluster to the supervisor, and resolves once it forwards signals. */
 async function tellWatcher(
   { place }: SchedulerServer,
   { directory: { folder }, claim: { passes } }: SchedulersCluster,
@@ -147,7 +147,7 @@ async function tellWatcher(
     process.on("message", (said) => {
       if (said === heard) resolve();
     });
-    // It may have been killed since this process last looked.
+    // The send fails if the supervisor has just been killed.
     const sent = (error: Error | null) => error && followWatcher();
     process.send?.({ place, cluster: { folder, passes } } satisfies Belongings, sent);
   });
@@ -178,7 +178,7 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
   process.stderr.write(`${lines.join("\n")}\n`);
 }
 
-/** Its peers find this one by the cluster's contact file. */
+/** Tells the replaced scheduler to exit. Its peers find this one through the contact file. */
 async function relieve({ address }: Contact, security: Security): Promise<void> {
   const pool = new RpcPool({ security });
   const request = { op: "terminate", successor: true };
@@ -186,7 +186,7 @@ async function relieve({ address }: Contact, security: Security): Promise<void> 
     await pool.call(address, request, { timeoutMs: relieveMs });
   } catch (error) {
     if (!isAcmeError(error)) throw error;
-    // It is gone already, or cannot be reached from here, and may have peers.
+    // The old scheduler has either exited, or is unreachable and may still have peers.
     warn(`the scheduler at ${address}, which this one replaces, did not answer: ${error.message}`);
   } finally {
     await pool.close();
@@ -195,7 +195,7 @@ async function relieve({ address }: Contact, security: Security): Promise<void> 
 
 const warn = (text: string) => process.stderr.write(`acme-scheduler: WARNING: ${text}\n`);
 
-/** A cluster that is named has certificates of its own. */
+/** Returns the configured certificates, except for a named cluster, which has its own. */
 function configured({ name, insecure }: Flags): SecurityFiles {
   if (name !== undefined || insecure) return {};
   try {
@@ -205,7 +205,7 @@ function configured({ name, insecure }: Flags): SecurityFiles {
   }
 }
 
-/** Where machines on the way to another one find this one. */
+/** Returns the local address that routes to a host. */
 async function hostTowards(host: string): Promise<string> {
   try {
     return await addressTowards(host);

@@ -1,6 +1,5 @@
-// What can happen to the scheduler, as one closed union, with the data that it brings. Every change of
-// state arrives as one of these; the shell makes them, the core never asks. Nothing here knows sockets: a
-// connection is a number (`Link`), and messages of a link that is no longer current are dropped.
+// The events that the shell passes to the scheduler's core. They are the only way to change its state. The
+// core sees a connection as a number (`Link`), and drops messages from links that are no longer current.
 
 import type {
   ClientId,
@@ -16,10 +15,10 @@ import type {
   WorkerToScheduler,
 } from "@acme/protocol";
 
-/** Number of one connection; workers and clients share the numbering, numbers are not reused. */
+/** Identifies a connection. Workers and clients share one sequence, and numbers are never reused. */
 export type Link = number;
 
-/** Number of one rpc that waits for its reply; the shell counts. */
+/** Identifies an RPC request that awaits its reply. Assigned by the shell. */
 export type RequestId = number;
 
 export type SchedulerEvent = EngineEvent | FeatureEvent;
@@ -33,63 +32,63 @@ type EngineEvent =
     }
   | { type: "worker-messages"; link: Link; messages: readonly WorkerToScheduler[] }
   | { type: "worker-gone"; link: Link; reason: string }
-  /** Nobody answers where a silent worker is. */
+  /** The machine of a worker that missed its heartbeats did not respond to a probe. */
   | { type: "worker-unreachable"; link: Link; reason: string }
   | {
       type: "client-registered";
       requestId: RequestId;
       link: Link;
       client: ClientId;
-      /** Version of our additions that the client speaks; 0 or absent for a Python client. */
+      /** The client's version of acme's protocol extensions. 0 or absent for a Python client. */
       acme?: number | undefined;
-      /** What it runs, in dask's shape. */
+      /** The client's software versions, in Dask's format. */
       versions?: unknown;
     }
   | { type: "client-messages"; link: Link; messages: readonly ClientToScheduler[] }
   | { type: "client-gone"; link: Link; reason: string }
   | { type: "request"; requestId: RequestId; link: Link; request: CoreRequest }
-  /** A gather found replicas gone. */
+  /** A gather could not fetch these keys from the worker. */
   | { type: "missing-data"; address: WorkerAddress; keys: readonly TaskKey[] }
   | { type: "link-backlog"; link: Link; bytes: number };
 
-/** What the engine leaves to its features. */
+/** Events that the engine passes on to the features. */
 export type FeatureEvent =
   | { type: "request-gone"; requestId: RequestId }
-  /** Who asked waits no longer, but reads the answer. */
+  /** The caller has cancelled the request, but will still read its reply. */
   | { type: "request-withdrawn"; requestId: RequestId }
   | {
       type: "scatter-requested";
       requestId: RequestId;
       client: ClientId;
       sizes: ReadonlyMap<TaskKey, number>;
-      /** Addresses, names or hosts; absent: any. */
+      /** Addresses, names or hosts. If absent, any worker is eligible. */
       workers?: readonly string[] | undefined;
-      /** true: every eligible worker; a number: that many copies. */
+      /** The number of copies, or true for one on every eligible worker. */
       broadcast?: boolean | number | undefined;
       timeoutMs?: number | undefined;
     }
   | { type: "transferred"; transferId: number; worker: WorkerAddress; ok: boolean }
   | { type: "call-done"; callId: number; reply: unknown }
-  /** `answered`: the peer was reached, and its answer is an error. */
+  /** `answered` is true if the peer was reached and replied with an error. */
   | { type: "call-failed"; callId: number; message: string; answered?: boolean }
-  /** Somebody wants to be told how far something is, until `unwatched`. */
+  /** A client has subscribed to progress reports, until `unwatched`. */
   | { type: "watched"; watchId: number; wish: WatchWish }
   | { type: "unwatched"; watchId: number }
-  /** Answers to questions: a graph as its tasks or why it has none, and the layout of a shuffle. */
+  /** Replies from Python: a materialized graph or a shuffle layout, or the error that it raised. */
   | { type: "materialized"; questionId: number; graph: Unfolded; behind?: readonly Unfolded[] }
   | { type: "shuffle-planned"; questionId: number; layout: PlacedShuffle | { error: string } }
-  /** Whoever was asked could not do it; somebody else may. */
+  /** The chosen Python process could not answer. Another may be tried. */
   | { type: "question-failed"; questionId: number; message: string }
-  /** Python looked into buffers that had stayed here. */
+  /** Python needs the graph's large buffers, which were not sent with it. */
   | { type: "question-lacks"; questionId: number }
   /** Time that the scheduler has spent in its steps so far. */
   | { type: "measured"; busyMs: number }
-  /** Which dask the process beside the scheduler has, or why it is not there. */
+  /** The Python helper reported its Dask version, or could not be started. */
   | { type: "helper-answered"; dask: string | null; problem: string | null };
 
 export type WorkerRegistration = Extract<SchedulerRequest, { op: "register-worker" }>;
 
-/** The requests that change state or wait. All others are reads (`view.ts`) or move bytes. */
+/** Requests that change state or block. All others only read state (`view.ts`) or transfer data. */
 export type CoreRequest = ExtensionRequest | StateRequest;
 
 type StateRequest = Extract<
@@ -129,11 +128,11 @@ type StateRequest = Extract<
 >;
 
 export type UpdateGraph = Extract<ClientToScheduler, { op: "update-graph" }> & {
-  /** A graph of Python that could be read on its way in, or was unfolded with one before it. */
+  /** The materialized Dask graph, if it was decoded on arrival or batched with an earlier graph. */
   unfolded?: Unfolded | undefined;
-  /** It went along with another, and whoever was asked failed: perhaps of this one. */
+  /** True if the graph was in a batch that failed, and may have been the cause. */
   isSuspicious?: boolean;
-  /** Something in it is beyond a limit, or no such thing: what to tell who wants its keys. */
+  /** The error to report for the graph's keys, if the message is malformed or exceeds a limit. */
   refused?: string;
 };
 
@@ -141,19 +140,19 @@ export type Unfolded = UnfoldedGraph | UnfoldFailure;
 
 export type Annotations = ReadonlyMap<string, unknown>;
 
-/** Why a graph of Python could not be unfolded; an exception of Python's goes to the client as it is. */
+/** Why a Dask graph could not be materialized. A Python exception reaches the client unchanged. */
 export interface UnfoldFailure {
   error: string;
   exception?: Uint8Array | undefined;
   traceback?: Uint8Array | null | undefined;
 }
 
-/** Have a Python peer decide who gets which partition; a question, answered by `shuffle-planned`. */
+/** Asks a Python worker to assign a shuffle's partitions. The reply is a `shuffle-planned` event. */
 export interface PlanShuffle extends UnplacedShuffle {
   planId: number;
 }
 
-/** What a watcher wants to be told. */
+/** The progress reports that a watcher has subscribed to. */
 export interface WatchWish extends Omit<ProgressWish, "keys"> {
   readonly keys: readonly TaskKey[];
   readonly everyMs: number;

@@ -1,4 +1,4 @@
-// The scheduler core as the shell and the simulator see it; nothing else of `core` is for others.
+// The interface of the scheduler's core for the shell and the simulator. The rest of `core` is private.
 
 export { step } from "./engine/step.js";
 export { transitionTable } from "./engine/task-states.js";

@@ -1,60 +1,59 @@
-// Every bound of the scheduler core by name, and dask's defaults for what can be set.
-// The numbers of scheduling are in policy/limits.ts. Bounds of sockets, http and gathers are in
-// shell/limits.ts.
+// The limits and options of the scheduler's core. Scheduling constants are in policy/limits.ts, and limits
+// on sockets, HTTP and gathers are in shell/limits.ts.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
 export const coreLimits = Object.freeze({
-  /** After this without a heartbeat it is looked whether the machine of a worker is there, ... */
+  /** The time without a heartbeat after which a worker's machine is probed. */
   silentMs: 6_000,
-  /** ... or after as many missing ones, if that is longer. */
+  /** The missed heartbeats before a probe, if they take longer than `silentMs`. */
   silentHeartbeats: 4,
-  /** So many machines are looked for at once, since each takes a socket; the next ones after this. */
+  /** Probes per batch (each needs a socket), and the delay between batches. */
   probesAtOnce: 500,
   probePauseMs: 3_000,
   /** Share of a worker's memory limit for templates, and the limit assumed where it has none. */
   templatesShare: 0.1,
   unlimitedWorkerBytes: 4_096 * MiB,
-  /** User priority of tasks that nobody waits for at the moment: below all that users give. */
+  /** The user priority of postponed tasks, which is lower than any that users set. */
   postponedPriority: Number.MIN_SAFE_INTEGER,
-  /** What nobody waits for may leave with something else until then: receipts, and keys to drop. */
+  /** How long `graph-received` and `free-keys` may be delayed, to be batched with other messages. */
   tellReceivedMs: 100,
   tellFreedMs: 5,
-  /** Longest time believed of a task: sums of many stay exact, and no clock makes them infinite. */
+  /** The cap on reported task durations, which keeps sums exact and finite despite faulty clocks. */
   longestDurationMs: 24 * 3_600_000,
-  /** In how much time an adaptive cluster should be done with the work at hand. */
+  /** The time within which an adaptive cluster should finish its current work. */
   adaptiveTargetMs: 5_000,
-  /** How long it counts on tasks that a client has only told of, and of how many maps. */
+  /** How long a client's report of remaining tasks is valid, and how many reports are kept. */
   remainingMs: 5_000,
   remainingNames: 10_000,
-  /** Share of the workers' memory above which it asks for more of them. */
+  /** The share of worker memory in use above which an adaptive cluster grows. */
   adaptiveMemoryShare: 0.6,
   /** A run is shown as overdue when it takes longer than this many times the average. */
   overdueFactor: 2,
-  /** For so long after a worker registered, its runs go on if somebody wants them. */
+  /** How long a reconnected worker's running tasks are kept for a client to request them. */
   formerRunsMs: 60_000,
   /** After one worker of a job has registered, the others have this long to claim the job's reserved tasks. */
   reservedTasksMs: 10_000,
-  /** As long as that after its start, a scheduler keeps what workers hold of an earlier one's time. */
+  /** How long after startup the results recovered from an earlier scheduler are kept. */
   heldValuesMs: 60_000,
-  /** How long clients wait for all workers of an earlier scheduler, from when the first peer of its came. */
+  /** How long clients wait for an earlier scheduler's workers, after its first peer reconnects. */
   settleMs: 3_000,
-  /** Holders of an input that a worker is told of. */
+  /** The replicas of each input that are listed in `compute-task`. */
   fetchPlaces: 4,
-  /** Templates one worker remembers. */
+  /** Templates cached per worker. */
   templatesPerWorker: 256,
   /** A client link with more unsent bytes than this gets no inline results. */
   inlineBacklogBytes: 8 * MiB,
   /** Transitions remembered. */
   storyLength: 20_000,
-  /** Tasks whose language no worker speaks wait so long until that is told, and so many are looked at. */
+  /** The delay before warning that no worker has a task's language, and the tasks examined for it. */
   unservedMs: 5_000,
   unservedTasks: 1_000,
-  /** Clusters whose word on workers to come is remembered. */
+  /** Cluster managers whose `expect_workers` reports are kept. */
   expectingClusters: 1_000,
   /** Events remembered per topic. */
   eventsPerTopic: 1_000,
-  /** Lines of the log remembered for whoever looks later, and those of a status. */
+  /** Log lines kept in memory, and log lines included in a status. */
   noticesKept: 1_000,
   notices: 50,
   /** Functions and workers that one status lists. */
@@ -64,59 +63,59 @@ export const coreLimits = Object.freeze({
   statusText: 300,
   /** Topics remembered, and topics with subscribers. */
   topics: 1_000,
-  /** Events remembered in all. */
+  /** Events kept across all topics. */
   events: 20_000,
-  /** Values in an event, a KiB of text counting as one; larger ones are refused, or only pass. */
+  /** Values per event, counting each KiB as one. Larger events are rejected, or forwarded but not kept. */
   eventValues: 100_000,
-  /** Such values in all events that are remembered: about a hundred megabytes. */
+  /** Values across all stored events, which amounts to about 100 MB. */
   allEventValues: 1_000_000,
   /** Prefix durations remembered after their last task is gone. */
   prefixes: 10_000,
   /** Keys of client messages that one step works on; the rest waits for the next steps. */
   keysPerStep: 25_000,
-  /** What making a task that Python has unfolded counts as: it takes so much longer. */
+  /** The cost of one task of a Dask graph against `keysPerStep`. Such tasks are slower to create. */
   pythonTaskKeys: 8,
-  /** Keys of a graph that are copied, so that they do not keep the text they were read with. */
+  /** Graphs up to this size have their keys copied, so that they do not retain the message. */
   keysCopied: 128,
-  /** Levels of tasks that submit tasks which fit between two tasks in order. */
+  /** The levels of nested subtasks that fit between two consecutive `order` values. */
   nestedPerOrder: 64,
-  /** Queued tasks that one step hands out. */
+  /** Queued tasks assigned per step. */
   placementsPerStep: 2_048,
   /** Messages of one client that wait behind a graph that is not applied yet. */
   messagesPending: 100_000,
   /** Requests parked at once. */
   parkedRequests: 10_000,
-  /** P2P shuffles that go on at once. */
+  /** Concurrent P2P shuffles. */
   shuffles: 10_000,
-  /** The end of a transfer waits for what is still on its way between workers. */
+  /** The timeout of `shuffle_inputs_done`, which waits for all transfers between workers. */
   inputsDoneTimeoutMs: 24 * 3_600_000,
-  /** A worker that could not be told of it is called again after this, so many times. */
+  /** The retry delay and the allowed failures when `shuffle_inputs_done` cannot be delivered. */
   inputsDoneRetryMs: 100,
   inputsDoneFailures: 100,
-  /** Failures of the process beside the scheduler at one graph; it starts again each time. */
+  /** Attempts of the Python helper per graph. It is restarted after each failure. */
   helperAttempts: 3,
-  /** Before that process is tried again after it could not be started. */
+  /** The delay before retrying a Python helper that could not start. */
   helperRetryMs: 20_000,
   /**
-   * Workers that may fail at a small graph while there is no such process, or as many as a task may cost if
-   * that is more: those that are killed from outside count too. A large one is given to one.
+   * Workers that may fail to materialize a small graph, or `allowedFailures` + 1 if that is more. Workers
+   * killed from outside count too. A large graph is tried on only one worker.
    */
   questionWorkers: 4,
-  /** Bytes up to which a graph is small: whoever died meanwhile has hardly died of it. */
+  /** The size up to which a graph counts as small, and is unlikely to crash a worker. */
   smallGraphBytes: MiB,
-  /** Messages behind a graph among which others are sought that can be unfolded with it. */
+  /** Queued messages that are searched for graphs to materialize in the same batch. */
   messagesBehind: 128,
-  /** Memory that unfolding takes for each byte of a pickle: copies of it, and its values, which may be short. */
+  /** Memory needed to materialize a graph, per pickle byte. Covers copies and many small objects. */
   unfoldedBytesPerByte: 16,
   /** Share of its memory limit above which a worker is given no graph. */
   unfoldMemoryShare: 0.8,
-  /** For somebody to be there who can unfold a graph. */
+  /** How long a graph waits for a Python process that can materialize it. */
   questionWaitMs: 30_000,
-  /** For a worker that could not do it to turn out to have died over it. */
+  /** How long to wait, after a worker fails to materialize a graph, for news that it has crashed. */
   questionGraceMs: 1_000,
-  /** Workers compared to find one with little to do. */
+  /** Workers compared when choosing the least busy one for a Python question. */
   questionCandidates: 16,
-  /** Heartbeats that a busy worker may miss before an idle one is asked instead, and how often. */
+  /** Heartbeats a busy worker may miss before its question is reassigned, and the most reassignments. */
   questionHeartbeats: 3,
   questionMoves: 4,
   /** Depth of `set_metadata` paths. */
@@ -130,128 +129,128 @@ export const coreLimits = Object.freeze({
   extensionBytes: 1024 * MiB,
   /** Requests that wait for a value, an event, a lease or a lock. */
   extensionWaiting: 100_000,
-  /** Handed-out futures of one key of a variable that nobody has confirmed; older are forgotten. */
+  /** Unconfirmed reads of one future in a variable. Older reads are forgotten. */
   handedOut: 10_000,
   /** Leases of one semaphore. */
   leases: 1_000_000,
-  /** Between two looks for leases that nobody confirmed. */
+  /** The interval between checks for expired leases. */
   leaseCheckMs: 1_000,
-  /** How long a request about datasets waits for its mark until its client is looked for. */
+  /** How long a dataset request waits for its flush marker before checking that its client exists. */
   flushMs: 30_000,
-  /** Marks that came before their request; older ones are forgotten. */
+  /** Flush markers kept while their requests have not arrived. Older markers are dropped. */
   flushMarks: 10_000,
   /** Tasks that collectors of metadata remember. */
   collectedTasks: 1_000_000,
-  /** For the client of a task to come back: mostly its thread was ended, and what it wanted keeps slots. */
+  /** The reconnect time for a client in a task. Short, as its thread is usually dead and its tasks hold slots. */
   taskLingerMs: 1_000,
-  /** Shortest time between two looks for dropped clients that did not come back. */
+  /** The minimum interval between checks for clients that did not reconnect. */
   lingerLookMs: 100,
-  /** Losses of a worker whose suspects ran isolated, before the task is given up. */
+  /** Worker losses that an isolated task may survive before it fails. */
   isolatedLosses: 10,
-  /** Deadline of `kill` calls made for a restart, and of a parked restart or retirement. */
+  /** The default timeout of restarts and `kill` calls, and the timeout of retirements. */
   callTimeoutMs: 30_000,
   retireTimeoutMs: 24 * 3_600_000,
-  /** Longest that a request may wait for workers, whatever it asks for. */
+  /** The upper bound on any timeout that a request specifies. */
   timeoutMaxMs: 24 * 3_600_000,
-  /** For a worker to be there; the time that the values take to reach it does not count. */
+  /** How long a scatter waits for a worker. The transfer time does not count. */
   scatterTimeoutMs: 30_000,
-  /** For a worker to copy values from others, or to drop them, on request; one that is gone ends it at once. */
+  /** The timeout for a worker to copy or drop values. Losing the worker ends the call at once. */
   copyTimeoutMs: 24 * 3_600_000,
-  /** Rounds in which a value is copied further and further, failed ones included. */
+  /** Rounds per `replicate`, including failed rounds. */
   replicateRounds: 40,
   /** dask's thresholds of a rebalance, as shares of a worker's memory limit. */
   rebalanceHalfGap: 0.05,
   rebalanceSenderMin: 0.3,
   rebalanceRecipientMax: 0.6,
-  /** Memory that a process has taken for longer counts as its own; readings kept of it. */
+  /** The time after which unmanaged memory counts as old, and the samples kept to measure it. */
   recentMemoryMs: 30_000,
   memoryReadings: 128,
-  /** Pause between two looks for copies that nobody needs. */
+  /** The interval between checks for unneeded replicas. */
   memoryManagerMs: 2_000,
-  /** With so many dependents nobody counts which workers they run on. */
+  /** From this many dependents on, each is assumed to need its own replica. */
   waitersCounted: 20,
-  /** Plugins of each kind, and bytes of all, files to upload included. */
+  /** Plugins of each kind, and their total size, including uploaded files. */
   plugins: 1_000,
   pluginBytes: 512 * MiB,
-  /** Samplings of memory at once, samples of each, and the pause between two of them at least. */
+  /** Concurrent memory samplers, samples per sampler, and the minimum sampling interval. */
   memorySamplings: 1_000,
   memorySamples: 1_000_000,
   memorySampleMinMs: 10,
-  /** Pause of a progress bar for each task that it looks at: ten times what that takes. */
+  /** The minimum delay between progress polls, per tracked task. About ten times the polling cost. */
   watchPausePerTaskMs: 0.003,
   /** Runs remembered for `get_task_stream`, and how many are forgotten at once. */
   taskStreamLength: 100_000,
   taskStreamPart: 1_000,
-  /** Workers, threads and types of values that these runs share. */
+  /** Cached combinations of worker, thread and result type in those records. */
   taskStreamKinds: 10_000,
-  /** Parts of the task stream until its bars are joined, and how many are joined in one step. */
+  /** The timeline parts above which bars are merged, and the parts merged per step. */
   timelineParts: 128,
   timelinePartsPerStep: 4,
-  /** What it tells apart at first. */
+  /** The timeline's initial resolution. */
   timelineResolutionMs: 1,
-  /** Its threads and functions in all; of one worker, tasks that wait for others. */
+  /** The timeline's total lanes, its functions, and the lanes for seceded tasks per worker. */
   timelineLanes: 16_384,
   timelineFunctions: 1_000,
   timelineWaiting: 64,
-  /** Clocks of threads of one process may differ by so much, ... */
+  /** The tolerated clock difference between the threads of one process. */
   threadClockMs: 1,
-  /** ... and what a worker says of a run that has just ended is not older than this. */
+  /** If a run's reported end is older than this, the worker's clock is assumed to be wrong. */
   clockErrorMs: 5_000,
-  /** Failures remembered, and characters of what is told of each. */
+  /** Failures kept, and the characters kept of each text and traceback. */
   failuresKept: 500,
   failureText: 1_000,
   failureTraceback: 4_000,
-  /** Maps and clusters of jobs that programs tell of, jobs of each, and failed calls of a map. */
+  /** Maps, clusters, jobs per cluster, and failed calls per map that a status shows. */
   activityMaps: 100,
   activityClusters: 100,
   activityJobs: 1_000,
   activityFailures: 10,
-  /** Failed calls of all maps that are listed; the first `failuresKept` of a map with stack and output. */
+  /** Failed calls kept across all maps. A map's first `failuresKept` include stack and output. */
   failedCallsKept: 10_000,
-  /** Runs that are listed as the longest, and how long they must have taken. */
+  /** The length of the list of long-running tasks, and the minimum running time to appear in it. */
   longRuns: 10,
   longRunMs: 1_000,
-  /** What the details of a task or worker list: other tasks or functions, and lines. */
+  /** Related tasks or functions, and history lines, in the detail view of a task or worker. */
   detailTasks: 50,
   detailLines: 200,
-  /** Tasks or functions that a graph shows, tasks that it is made from, and inputs of one of them. */
+  /** For the graph view: nodes shown, tasks sampled, and inputs examined per task. */
   graphTasks: 300,
   graphLooked: 100_000,
   graphInputs: 1_000,
-  /** Tasks after which who looks at all of them may pause. */
+  /** Tasks examined between two yields of a long iteration. */
   lookedAtOnce: 1_000,
-  /** Samples kept of the cluster and of each worker, and the pause between two of them at first. */
+  /** Samples kept for the cluster and for each worker, and the initial sampling interval. */
   historyOfCluster: 600,
   historyOfWorker: 120,
   historyEveryMs: 1_000,
-  /** Depth to which a dump looks for names that are no text. */
+  /** The depth to which a dump converts map keys to strings. */
   dumpDepth: 16,
   /** A value of unknown size counts as this much. */
   unknownBytes: KiB,
-  /** The run specs of a slab that has so many bytes are copied when only this share of them is in use. */
+  /** A slab of at least this size is compacted when at most this share of it is in use. */
   compactedBytes: 16 * KiB,
   compactedShare: 0.25,
-  /** No more is copied out of one message for that, since everybody waits meanwhile. */
+  /** The most bytes that compaction copies out of one message, because copying blocks the scheduler. */
   copiedViewsBytes: 32 * MiB,
-  /** Clients are told where a value is, and ours how large, if it is of this size. */
+  /** From this size on, `key-in-memory` includes a result's location and, for acme clients, its size. */
   locatedBytes: 64 * KiB,
-  /** Dask's clients tell up to 10 ms later what they have released; a busy one needs longer. */
+  /** How long a Dask client's release may be in flight. It takes up to 10 ms, or longer under load. */
   releaseOnItsWayMs: 25,
-  /** Data released by one of them that is remembered so long. */
+  /** Recently released scattered keys that are remembered per Dask client. */
   releasedData: 10_000,
-  /** A client of dask is told the outcome of another try again after this, and at most this much later. */
+  /** The first and the longest delay for resending a retried task's outcome to a Dask client. */
   retoldMs: 100,
   retoldMaxMs: 10_000,
-  /** A copy that did not arrive is asked for again after this. */
+  /** The delay before repeating a request to copy a retiring worker's result. */
   acquireRetryMs: 2_000,
 });
 
 export interface SchedulerOptions {
   /** Name of this scheduler in stimulus ids and `identity`, such as `Scheduler-<uuid>`. */
   id: string;
-  /** How often this scheduler was restored; makes run ids of later lives larger. */
+  /** The number of times this scheduler was restarted. Run ids increase with each restart. */
   incarnation?: number;
-  /** Another scheduler had its place until now: locks of that one may still be held. */
+  /** True if this scheduler replaces another, whose locks clients may still hold. */
   succeeds?: boolean;
   /** Seed of every random choice. */
   seed?: number;
@@ -259,11 +258,11 @@ export interface SchedulerOptions {
   startedMs?: number;
   /** Deaths a task may cause before it is given up (dask's `allowed-failures`). */
   allowedFailures?: number;
-  /** A worker silent for longer is removed; null: never. */
+  /** A worker that sends nothing for this long is removed. Null disables this. */
   workerTtlMs?: number | null;
   /** A dropped acme client keeps its keys this long. */
   clientLingerMs?: number;
-  /** Tasks that no worker may run fail after this; null: they wait. */
+  /** Tasks without an eligible worker fail after this time. With null, they wait forever. */
   noWorkersTimeoutMs?: number | null;
   /** Bytes per second assumed between workers. */
   bandwidthBytesPerSecond?: number;
@@ -271,41 +270,41 @@ export interface SchedulerOptions {
   defaultDurationsMs?: ReadonlyMap<string, number>;
   /** Duration assumed for a prefix that never ran. */
   unknownDurationMs?: number;
-  /** false: copies that nobody needs are kept until somebody starts the memory manager. */
+  /** If false, unneeded replicas are kept until a client starts the memory manager. */
   managesMemory?: boolean;
-  /** false: tasks stay where they were placed. */
+  /** If false, tasks stay where they were placed. */
   workStealing?: boolean;
   /** Keys of client messages that one step works on. */
   keysPerStep?: number;
-  /** Queued tasks that one step hands out. */
+  /** Queued tasks assigned per step. */
   placementsPerStep?: number;
   /** Plugins that every Python worker gets when it registers, pickled, by name. */
   workerPlugins?: ReadonlyMap<string, Uint8Array>;
-  /** What this scheduler runs, to compare peers with; absent: they are not compared. */
+  /** This scheduler's versions. If absent, peers' acme and Node versions are not compared. */
   versions?: PeerVersions;
-  /** What else runs Python besides workers; null: nothing may be asked of Python. Default: nothing else. */
+  /** The Python helper's settings. By default only workers run Python, and null disables Python. */
   python?: PythonSettings | null;
   /** Checks the tasks that each step touched; a broken invariant throws. */
   validate?: boolean;
 }
 
-/** The Python of a scheduler, besides its workers'. */
+/** The settings of the scheduler's Python helper process. */
 export interface PythonSettings {
-  /** Executable of a process that the shell starts when it is asked for; null: there is none. */
+  /** The executable that the shell starts on demand, or null for no helper. */
   readonly helper: string | null;
-  /** It is preferred to workers. */
+  /** True to prefer the helper to workers. */
   readonly isHelperFirst: boolean;
 }
 
-/** What a process runs; null: it did not say. */
+/** A process's software versions, each null if it was not reported. */
 export interface PeerVersions {
   readonly node: string | null;
   readonly acme: string | null;
-  /** Of a Python peer. */
+  /** Only Python peers report a Dask version. */
   readonly dask?: string | null;
   /** All packages that a Python peer names. */
   readonly packages?: Packages | null;
 }
 
-/** Packages of a Python process, by name; null: it does not have it. */
+/** A Python process's package versions by name. A package that is not installed is null. */
 export type Packages = ReadonlyMap<string, unknown>;

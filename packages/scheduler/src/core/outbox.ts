@@ -1,6 +1,5 @@
-// What the scheduler wants done, filled by `step` and emptied by the shell. Order within one
-// link is the order of facts; between links there is none. A broadcast is the same object in the
-// array of each link, so the shell may encode it once.
+// The core's output, which `step` fills and the shell carries out. Messages are ordered within a link, but
+// not across links. A broadcast uses the same object for each link, so the shell can encode it once.
 import type {
   ClientId,
   PythonException,
@@ -22,20 +21,20 @@ export class Outbox {
   replies: Reply[] = [];
   transfers: Transfer[] = [];
   calls: Call[] = [];
-  /** Workers of these links are silent: can their machines be reached? Else `worker-unreachable`. */
+  /** Workers whose machines the shell should probe. It reports failures as `worker-unreachable`. */
   probes: { link: Link; address: WorkerAddress }[] = [];
   /** Close these links after their messages are sent. */
   close: { link: Link; reason: string }[] = [];
   log: LogEntry[] = [];
-  /** What watchers are told. */
+  /** Progress reports for watchers. */
   progress: { watchId: number; report: object }[] = [];
-  /** Answered by `materialized` or `shuffle-planned`, or by `question-failed`. */
+  /** Work for Python. The reply is `materialized`, `shuffle-planned` or `question-failed`. */
   questions: QuestionOrder[] = [];
-  /** Questions whose answers nobody wants any more. */
+  /** The ids of cancelled questions. */
   abandoned: number[] = [];
-  /** Which dask has the process beside the scheduler? Answered by `helper-answered`. */
+  /** True to request the Python helper's Dask version. The reply is `helper-answered`. */
   asksHelper = false;
-  /** Call `step` again no later than this; Infinity: only when something happens. */
+  /** The latest time for the next `step`, or Infinity if it is only needed after an event. */
   wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
@@ -51,7 +50,7 @@ export function send(out: Outbox, link: Link, message: OutMessage): void {
   addTo(out.links, link, message);
 }
 
-/** Milliseconds for all messages of one step to one peer; 0: they leave now. */
+/** Returns how long a step's messages to one peer may be delayed for batching, or 0 to send now. */
 export function mayWaitMs(messages: readonly OutMessage[]): number {
   let ms: number = coreLimits.tellReceivedMs;
   for (const { op } of messages) {
@@ -76,7 +75,7 @@ export interface Transfer {
   requestId: RequestId;
 }
 
-/** An rpc that the core wants made; answered by `call-done` or `call-failed`. */
+/** An RPC for the shell to send. It reports the outcome as `call-done` or `call-failed`. */
 export interface Call {
   callId: number;
   address: string;
@@ -84,7 +83,7 @@ export interface Call {
   timeoutMs: number;
 }
 
-/** What became of a call; `answered`: the peer answered that it cannot. */
+/** The outcome of a call. In a failure, `answered` means that the peer replied with an error. */
 export type CallAnswer = { reply: unknown } | CallFailure;
 
 export interface CallFailure {
@@ -92,24 +91,24 @@ export interface CallFailure {
   answered: boolean;
 }
 
-/** Something that Python is to do, at one worker or (null) in the process beside the scheduler. */
+/** Work for Python, to run on the worker `at`, or in the helper process if that is null. */
 export interface QuestionOrder {
   readonly questionId: number;
   readonly at: WorkerAddress | null;
   readonly task: QuestionTask;
-  /** Large buffers of a graph go along; else they stay here. */
+  /** True to send the graph's large buffers too. */
   readonly isWhole: boolean;
 }
 
-/** What is to be done: the graph of a client, whose dask is `dask`, or the layout of a shuffle. */
+/** The work to do: materialize ("unfold") a client's graph, or plan a shuffle's layout. */
 export type QuestionTask =
   | {
       readonly type: "unfold";
       readonly client: ClientId;
       readonly message: UpdateGraph;
-      /** Small graphs that wait behind it, and may be unfolded at the same time. */
+      /** Small graphs queued after `message`, which may be materialized in the same request. */
       readonly behind: readonly UpdateGraph[];
-      /** Release of dask that the client runs; null: it did not say. */
+      /** The client's Dask version, or null if unknown. */
       readonly dask: string | null;
     }
   | { readonly type: "lay-out"; readonly plan: PlanShuffle };
@@ -121,9 +120,9 @@ export interface LogEntry {
   text: string;
   key?: TaskKey;
   worker?: string;
-  /** What people call that worker. */
+  /** The worker's display name. */
   workerName?: string;
-  /** Those that it was about, the oldest first; a few. */
+  /** A few of the affected tasks, oldest first. */
   tasks?: readonly TaskKey[];
   client?: string;
 }

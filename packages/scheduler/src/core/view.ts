@@ -1,5 +1,5 @@
-// Reads of the scheduler's state, for rpc, HTTP and logs. Nothing here changes anything. Replies
-// are wire values in dask's shapes.
+// Read-only queries of the scheduler's state, for RPC, HTTP and logs. Results are wire values in Dask's
+// formats.
 
 import {
   LongValue,
@@ -23,22 +23,22 @@ import { keysIn } from "./features/observe/status.js";
 import type { SchedulerState } from "./features/table.js";
 import { coreLimits } from "./limits.js";
 
-/** Whether somebody has a lease that nobody else may get. */
+/** Checks whether clients hold leases that a successor scheduler must respect. */
 export const locksAreHeld = ({ extensions: { leased, semaphores } }: SchedulerState): boolean =>
   leased.size > 0 ||
   [...semaphores.values()].some(({ maxLeases, leases }) => maxLeases === null && leases.size > 0);
 
-/** Addresses of the workers that hold a key; empty if nobody does. */
+/** Returns the addresses of the workers that hold a key, if any. */
 export function holdersOf(state: SchedulerState, key: TaskKey): string[] {
   const task = state.tasks.get(key);
   return task === undefined ? [] : addressesOf(task);
 }
 
-/** Bytes of a value; 0 as long as nobody knows. */
+/** Returns a value's size in bytes, or 0 if unknown. */
 export const bytesOf = (state: SchedulerState, key: TaskKey): number =>
   Math.max(state.tasks.get(key)?.nbytes ?? 0, 0);
 
-/** {key: [address]} */
+/** Returns {key: [address]}. */
 export function whoHas(state: SchedulerState, keys?: readonly WireKey[]): LongValue {
   if (keys !== undefined) {
     const byKey = new Map(keys.map((key) => [taskKey(key), key]));
@@ -47,7 +47,7 @@ export function whoHas(state: SchedulerState, keys?: readonly WireKey[]): LongVa
   return LongValue.map(state.tasks.values(), (task) => [wireKey(task.key), addressesOf(task)]);
 }
 
-/** {address: [key]} */
+/** Returns {address: [key]} for stored results. */
 export function hasWhat(
   state: SchedulerState,
   workers?: readonly string[],
@@ -55,7 +55,7 @@ export function hasWhat(
   return perWorker(state, workers, ({ hasWhat }) => keysIn(hasWhat));
 }
 
-/** {address: [key]} of the tasks under way */
+/** Returns {address: [key]} for assigned tasks. */
 export function processing(
   state: SchedulerState,
   workers?: readonly string[],
@@ -63,12 +63,12 @@ export function processing(
   return perWorker(state, workers, ({ processing }) => keysIn(processing));
 }
 
-/** {address: threads} */
+/** Returns {address: threads}. */
 export function ncores(state: SchedulerState, workers?: readonly string[]): Map<string, number> {
   return perWorker(state, workers, (worker) => worker.nthreads);
 }
 
-/** {address: threads} of the workers that accept work */
+/** Returns {address: threads} for the workers that accept work. */
 export function ncoresRunning(
   state: SchedulerState,
   workers?: readonly string[],
@@ -97,7 +97,7 @@ function perWorker<T>(
   return found;
 }
 
-/** {key: bytes} of the values in memory; with `summary` {prefix: bytes} */
+/** Returns the sizes of results as {key: bytes}, or as {prefix: bytes} with `summary`. */
 export function nbytes(
   state: SchedulerState,
   keys?: readonly WireKey[],
@@ -105,7 +105,7 @@ export function nbytes(
 ): Map<string, number> | LongValue {
   const asked = keys && new Set(keys.map((key) => state.tasks.get(taskKey(key))));
   const found = measured(asked ?? state.tasks.values());
-  // One that was released while this is written has no bytes left.
+  // A task may be released while the reply is being encoded, so clamp its size to 0.
   if (!summary)
     return LongValue.map(found, (task) => [wireKey(task.key), Math.max(0, task.nbytes)]);
   const sums = new Map<string, number>();
@@ -120,7 +120,7 @@ function* measured(tasks: Iterable<Task | undefined>): Generator<Task> {
   for (const task of tasks) if (task !== undefined && task.nbytes >= 0) yield task;
 }
 
-/** {key: state}, nil for unknown keys */
+/** Returns {key: state}, with nil for unknown keys. */
 export function taskStatus(
   state: SchedulerState,
   keys: readonly WireKey[],
@@ -141,12 +141,12 @@ export function getStory(state: SchedulerState, keysOrStimuli: readonly WireKey[
   ]);
 }
 
-/** [[seconds, message]] of a topic */
+/** Returns a topic's events as [[seconds, message]]. */
 export function events(state: SchedulerState, topic: string): LongValue {
   return LongValue.list(state.topics.events.get(topic) ?? [], (event) => event);
 }
 
-/** {topic: [[seconds, message]]} */
+/** Returns {topic: [[seconds, message]]}. */
 export function allEvents(state: SchedulerState): Map<string, LongValue> {
   const topics = state.topics.events.keys();
   return new Map(Array.from(topics, (topic) => [topic, events(state, topic)]));
@@ -161,14 +161,14 @@ export function notices(
   return state.notices.slice(-count);
 }
 
-/** Runs that ended, as far as they are recorded. */
+/** Returns the recorded runs that match a query. */
 export function taskStream(state: SchedulerState, query: StreamQuery): LongValue {
   return runsIn(state.taskStream, query);
 }
 
 const prefixStates = ["memory", "erred", "released", "processing", "waiting"] as const;
 
-/** {prefix: {state: tasks}} of the prefixes that have any. */
+/** Returns {prefix: {state: count}} for the prefixes that have tasks. */
 export function taskPrefixStates(state: SchedulerState): Map<string, Record<string, number>> {
   const found = new Map<string, Record<string, number>>();
   for (const { name, states } of state.prefixes.values()) {
@@ -190,19 +190,19 @@ export function failures(state: SchedulerState, withCalls = false): Failures {
   return { ...tasks, calls };
 }
 
-/** Something runs, waits for a worker, or is on its way to become tasks. */
+/** Checks whether any task is running or ready, or any client work is still queued. */
 export function hasWork({ counters, backlog, questions }: SchedulerState): boolean {
   const { queued, processing, "no-worker": noWorker } = counters.states;
   return queued + processing + noWorker + backlog.size + questions.open.size > 0;
 }
 
-/** Since when nothing happens, in seconds since the epoch; null: something does. */
+/** Returns when the scheduler became idle, in seconds since the epoch, or null if it is busy. */
 export function idleSince(state: SchedulerState): number | null {
   if (hasWork(state)) return null;
   return (latestMs(state.story) ?? state.settings.startedMs) / 1000;
 }
 
-/** {address: keys} of what runs now of these keys and of what they wait for. */
+/** Returns {address: keys} for the running tasks among these keys and their dependencies. */
 export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<string, WireKey[]> {
   const seen = new Set<Task>();
   const running = new Map<string, WireKey[]>();
@@ -218,13 +218,13 @@ export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<
   return running;
 }
 
-/** What a task of a Python client does; null if it is not known or not in Python. */
+/** Returns a Python client's pickled run spec, or null for an unknown or native task. */
 export function runSpec(state: SchedulerState, key: TaskKey): Pickled | null {
   const task = state.tasks.get(key);
   return task?.spec == null || task.spec instanceof Slab ? null : task.spec.payload(task.item);
 }
 
-/** The task whose failure made one of these fail. */
+/** Returns the key of the task that caused one of these keys to fail, or null. */
 export function errorCause(state: SchedulerState, keys: readonly WireKey[]): WireKey | null {
   for (const key of keys) {
     const task = state.tasks.get(taskKey(key));

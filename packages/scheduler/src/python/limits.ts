@@ -1,16 +1,16 @@
-// Every bound of asking Python; who is asked, and how often, is bounded in the core, and the
-// processes themselves in the python package.
+// Timeouts and limits for requests to Python. Retry limits are in the core, and process limits are in the
+// `python` package.
 export const unfoldLimits = Object.freeze({
-  /** Names remembered that Python could import. */
+  /** The size of the cache of names that Python has imported successfully. */
   knownNames: 10_000,
-  /** For the layout of a shuffle. */
+  /** The timeout for planning a shuffle. */
   layoutMs: 120_000,
-  /** Workers asked in which Python they run, and for how long. */
+  /** How many workers are asked for their Python executable, and the timeout of that request. */
   pythonsAsked: 4,
   pythonAskedMs: 10_000,
-  /** For one to be there where no other Python can run functions, and between two looks. */
+  /** How long to wait for a Python worker if no other Python works, and the polling interval. */
   pythonWaitMs: 30_000,
   pythonLookMs: 200,
-  /** For one answer of a worker: a large graph is unfolded as a whole before the first. */
+  /** The timeout for each reply of a worker. The first comes only once the whole graph is materialized. */
   answerMs: 900_000,
 });

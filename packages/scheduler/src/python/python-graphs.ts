@@ -1,5 +1,5 @@
-// Asks Python about graphs: a connected worker, through dask's own request, or the helper process.
-// Where scheduler and Python are put together; who is asked, and how often, the core decides.
+// Materializes Dask graphs and plans shuffles, either on a Python worker (through Dask's `run` request) or
+// in the helper process. The core chooses the process and handles retries.
 
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -35,7 +35,7 @@ export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideParts;
   readonly #helper: PythonHelper;
   readonly #known = new KnownNames();
-  /** Names of graphs that Python is to read first. */
+  /** The names used by each graph that Python has not imported yet. */
   readonly #unknown = new WeakMap<object, ReadonlySet<string>>();
   readonly #files = new UploadedFiles();
   readonly functions: SchedulerFunctions;
@@ -44,9 +44,9 @@ export class PythonGraphs implements PythonSide {
   readonly exception = pythonException;
 
   /**
-   * @param parts - of the scheduler that needs its graphs unfolded
-   * @param python - executable of the helper, which is then preferred to workers; undefined:
-   *   `python3`, when no worker is connected; null: no helper
+   * @param parts - the scheduler's services
+   * @param python - the helper's executable, which is then preferred to workers. If undefined, `python3` is
+   *   used when no worker is connected. If null, there is no helper.
    */
   constructor(parts: PythonSideParts, python: string | null | undefined) {
     this.#parts = parts;
@@ -62,7 +62,7 @@ export class PythonGraphs implements PythonSide {
     for (const file of parts.uploads.follow(keep)) keep(file);
   }
 
-  /** One task, if Python has read all names in it before. */
+  /** Materializes a single-task graph locally if Python has imported all its names before, else null. */
   quick(message: Message): UnfoldedGraph | null {
     const { expr_ser: folded } = message;
     if (folded instanceof Serialized) message.expr_ser = thinGraph(folded);
@@ -90,7 +90,7 @@ export class PythonGraphs implements PythonSide {
     return outcomes;
   }
 
-  /** Has a P2P shuffle laid out by a connected Python worker, which the core has chosen. */
+  /** Asks the Python worker that the core has chosen to plan a P2P shuffle. */
   async layOut(plan: PlanShuffle, at: string, signal: AbortSignal) {
     const request = { ...layoutFields(plan) };
     const options = { timeoutMs: unfoldLimits.layoutMs, signal };
@@ -125,8 +125,9 @@ async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
   return taken;
 }
 
-// What Python has imported before, so that a graph without other names need not be shown to it first:
-// a worker that cannot read what it is sent loses its connection.
+// The names that Python has imported successfully. A graph that uses only these can skip the check in
+// Python, which is otherwise needed because a worker drops its connection on a task that it cannot
+// unpickle.
 export class KnownNames {
   readonly #names = new Set<string>();
 
@@ -135,17 +136,17 @@ export class KnownNames {
     return true;
   }
 
-  /** Python has read a graph with these names. */
+  /** Records the names in a graph that Python has materialized. */
   learn(names: ReadonlySet<string>): void {
     if (this.#names.size + names.size > unfoldLimits.knownNames) this.#names.clear();
     for (const name of names) this.#names.add(name);
   }
 }
 
-// Files of clients where the helper process can import them: it unfolds graphs that may name what is
-// in them, as workers do, which have them by a plugin. A folder of its own, gone with the scheduler.
+// Uploaded files are stored in a temporary folder, so that the helper can import them when it materializes
+// graphs. Workers receive them through a plugin. The folder is removed when the scheduler closes.
 
-/** Archives are imported from as a folder is. */
+/** Python can import from these archives as it does from a folder. */
 const archives = new Set([".egg", ".zip", ".pyz"]);
 
 class UploadedFiles {
@@ -162,12 +163,12 @@ class UploadedFiles {
     if (load && (isArchive || extname(filename) === ".py")) this.#modules.add(file);
   }
 
-  /** What Python's path needs. */
+  /** The entries to add to Python's import path. */
   get importFrom(): readonly string[] {
     return this.#folder === undefined ? [] : [this.#folder, ...this.#archives];
   }
 
-  /** What whoever imported it before is to import again when it has changed. */
+  /** The files that Python must reload when they change. */
   get paths(): readonly string[] {
     return [...this.#modules];
   }

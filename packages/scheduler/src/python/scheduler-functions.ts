@@ -1,6 +1,6 @@
-// Has functions of Python programs run beside the scheduler, and asks what they have brought along.
-// Decides in which Python: the one that the scheduler was given, else the one that a worker runs in,
-// which has what programs need, else `python3`.
+// Runs Python clients' functions (`run_on_scheduler`), and the handlers that they register, in a process
+// next to the scheduler. It uses the configured Python, or else a worker's Python, which should have the
+// right packages, or else `python3`.
 import { accessSync, constants } from "node:fs";
 import { isAbsolute } from "node:path";
 import { setTimeout } from "node:timers/promises";
@@ -16,7 +16,7 @@ import {
 import type { PythonFunctions, PythonSideParts } from "../shell/python-side.js";
 import { unfoldLimits } from "./limits.js";
 
-/** The scheduler was started without any Python. */
+/** Thrown when the scheduler was started with Python disabled. */
 class NoPythonError extends AcmeError {
   readonly code = "NEEDS_PYTHON";
   readonly raises = "NotImplementedError";
@@ -31,7 +31,7 @@ class NoPythonError extends AcmeError {
 
 interface Candidate {
   readonly executable: string;
-  /** What it must turn out to be: a path of another machine may be something else here. */
+  /** The versions to verify, because a worker's path may be a different Python on this machine. */
   readonly expected?: FunctionPython;
 }
 
@@ -49,8 +49,8 @@ export class SchedulerFunctions implements PythonFunctions {
   #onHandler: (op: string) => void = () => {};
 
   /**
-   * @param python - executable; undefined: one is found; null: none may be used
-   * @param files - that clients have uploaded to be imported
+   * @param python - the executable, undefined to search for one, or null to disable Python
+   * @param files - returns the files that clients have uploaded for import
    */
   constructor(
     parts: PythonSideParts,
@@ -73,7 +73,7 @@ export class SchedulerFunctions implements PythonFunctions {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    // Nobody waits for one that is only starting: it ends when its input does.
+    // Do not wait for a process that is still starting. It exits when its stdin closes.
     void this.#process?.then(
       (running) => running.stop(),
       () => {},
@@ -108,7 +108,7 @@ export class SchedulerFunctions implements PythonFunctions {
     );
   }
 
-  /** A program may be faster than the workers that were started with it. */
+  /** Waits for the first Python worker, since a client may connect before its workers do. */
   async #workersCame(): Promise<boolean> {
     const { pythonWorkers } = this.#parts;
     if (pythonWorkers().length > 0) return false;
@@ -174,9 +174,9 @@ export class SchedulerFunctions implements PythonFunctions {
 }
 
 /**
- * Reads what a Python worker answers to `run` when the function gives bytes.
+ * Extracts the returned bytes from a Python worker's reply to `run`.
  *
- * @throws PythonError if it answered with an error, or with no bytes
+ * @throws PythonError if the reply is an error, or does not contain bytes
  */
 export function bytesOfRun(reply: WireValue): Uint8Array {
   const result = reply instanceof Map ? reply.get("result") : undefined;

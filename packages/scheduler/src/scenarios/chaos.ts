@@ -1,12 +1,12 @@
-// Random people round a scheduler: workers that finish, fail, die, steal, lose data and leave;
-// clients that ask, release, cancel and drop out. Seeded, so that a failure can be played again.
+// Random peers for testing the scheduler's core. Workers finish, fail, die, steal, lose data and leave,
+// while clients submit, release, cancel and disconnect. A seed makes failures reproducible.
 import { taskKey } from "@acme/protocol";
 import type { OutMessage } from "../core/index.js";
 import { perform } from "./commands.js";
 import { parseCommand } from "./script.js";
 import { World } from "./world.js";
 
-/** What a worker was told and has not answered. */
+/** A simulated worker's assigned tasks, pending steal requests and results. */
 interface Staff {
   running: Set<string>;
   stealing: Set<string>;
@@ -42,7 +42,7 @@ export class Chaos {
     perform(this.world, parseCommand(line));
   }
 
-  /** One step of the scheduler, and what its messages mean to the workers. */
+  /** Runs one scheduler step, and delivers its messages to the simulated workers. */
   step(): void {
     this.history.push("----");
     const { out } = this.world;
@@ -134,7 +134,7 @@ export class Chaos {
     this.say(`graph ${client} ${words.join(" ")} ${options.join(" ")}`);
   }
 
-  /** A worker answers one of the things it was told. */
+  /** Makes a random worker report on a task or answer a steal request. */
   work(isKind: boolean): void {
     const name = this.pick(this.workers.keys());
     const staff = name === undefined ? undefined : this.workers.get(name);
@@ -159,7 +159,7 @@ export class Chaos {
     }
   }
 
-  /** It was sent ahead: the worker is still computing what it needs. */
+  /** Checks whether a task was sent ahead, so that its inputs are still being computed. */
   #lacksInputs(key: string): boolean {
     const { tasks, ahead } = this.world.state;
     const task = tasks.get(taskKey(key));
@@ -174,7 +174,7 @@ export class Chaos {
     this.say(`steal-response ${name} ${key} ${state}`);
   }
 
-  /** Something that nobody wished for. */
+  /** Injects a random fault or disruption. */
   trouble(): void {
     const worker = this.pick(this.workers.keys());
     const client = this.pick(this.clients);

@@ -1,5 +1,5 @@
-// The commands of scenario files, one handler each.
-// They make events of words and read the view; what is right is in the scenario's own text.
+// Handlers for the commands in scenario files, which create events or query the state. The expected output
+// is in each scenario file.
 import {
   clientId,
   Serialized,
@@ -206,7 +206,7 @@ const fromClients: Record<string, Handler> = {
     }
     world.fromClient(name, { op: "update-graph", keys, actors: actorsOf(command) ?? [] });
     if (command.options.get("unfold") === "later") return;
-    // In the same step, so its number is not known yet.
+    // Predict the question's id, because it will only be assigned during this step.
     const others = world.events.filter(({ type }) => type === "materialized").length;
     const questionId = world.state.questions.next + others + 1;
     world.events.push({ type: "materialized", questionId, graph: foreignGraph(command) });
@@ -312,7 +312,7 @@ const handlers: Record<string, Handler> = {
   ...shuffleCommands,
 };
 
-/** Runs one command line; queries answer after the step that they close. */
+/** Checks whether a command is a query, which runs after its block's step. */
 export function isQuery(name: string): boolean {
   return queries[name] !== undefined;
 }

@@ -1,7 +1,7 @@
-// Graphs in scenarios: `graph c1 x y(x) z(x,y) want=z`, native or, with `python`, a foreign one
-// that is unfolded at once. With `by=x` it is the running task x that submits a native one.
-// `template=g:100` names its template and gives it a size; `item=50` is that of each task's arguments,
-// and `buffer=50` that of an array among them.
+// Builds the graphs of scenario commands such as `graph c1 x y(x) z(x,y) want=z`. A graph is native, or
+// with `python` a Dask graph that is materialized at once. `by=x` submits a native graph from the running
+// task x. `template=g:100` sets the template's name and size, `item=50` the size of each task's arguments,
+// and `buffer=50` the size of an array argument.
 import {
   type ConstraintSpec,
   type NativeGraph,
@@ -136,12 +136,12 @@ export function foreignGraph(command: Command): UnfoldedGraph {
   };
 }
 
-/** Keys of a foreign graph that stand for actors. */
+/** Returns the keys of a Dask graph that are actors. */
 export function actorsOf({ options }: Command): TaskKey[] | undefined {
   return options.get("actor")?.split(",") as TaskKey[] | undefined;
 }
 
-/** What a foreign graph asks for. */
+/** Returns a graph's desired keys. */
 export function wantedKeys(command: Command): string[] {
   const keys = nodesOf(taskWords(command)).map((node) => node.key);
   return command.options.get("want")?.split(",") ?? keys;

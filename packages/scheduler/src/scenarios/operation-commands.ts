@@ -1,5 +1,5 @@
-// Commands of scenario files by which somebody looks after a cluster: copies, memory, plugins, and
-// what workers answer. Other requests are in request-commands.ts.
+// Scenario commands for cluster administration (replicas, memory and plugins), and for workers' replies.
+// Other requests are in request-commands.ts.
 import type { WorkerAddress } from "@acme/protocol";
 import type { CoreRequest } from "../core/index.js";
 import type { Handler, World } from "./world.js";
@@ -33,12 +33,12 @@ export const operationCommands: Record<string, Handler> = {
   amm(world, { words: [method] }) {
     ask(world, { op: "amm_handler", method: method as "start" });
   },
-  /** `copied 3`: the worker fetched all; `copied 3 x y`: all but these */
+  /** `copied 3` answers call 3 with success. `copied 3 x y` reports that x and y failed. */
   copied(world, { words: [callId, ...failed] }) {
     const reply = failed.length === 0 ? { status: "OK" } : { status: "partial-fail", keys: failed };
     world.events.push({ type: "call-done", callId: Number(callId), reply });
   },
-  /** `memory w1 500`: what a heartbeat says of its process */
+  /** `memory w1 500` sends a heartbeat that reports 500 bytes of process memory. */
   memory(world, { words: [worker = "", bytes] }) {
     const metrics = new Map<string, unknown>([["memory", Number(bytes)]]);
     ask(world, { op: "heartbeat_worker", address: addressOf(worker), now: 0, metrics });

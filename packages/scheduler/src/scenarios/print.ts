@@ -1,9 +1,9 @@
-// Prints what a step put into the outbox, one line per message, in the order of facts.
-// For tests alone, so only what matters to a reader; never parsed again.
+// Prints a step's outbox for scenario tests, one line per message. The output is never parsed, so it omits
+// irrelevant fields.
 import { Pickled, Serialized } from "@acme/protocol";
 import type { Outbox } from "../core/index.js";
 
-/** Fields that say nothing in a test. */
+/** Fields that are omitted from the output. */
 const silent = new Set(["stimulus_id", "annotations", "span_id", "traceback", "time"]);
 
 export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): string[] {
@@ -75,5 +75,5 @@ function show(value: unknown): string {
   return `{${fields.map(([k, v]) => `${k}: ${show(v)}`).join(", ")}}`;
 }
 
-/** Addresses as names: the world calls `w1` what listens on `tcp://w1:1`. */
+/** Abbreviates addresses such as `tcp://w1:1` to `w1`. */
 export const shorten = (text: string): string => text.replaceAll(/tcp:\/\/([\w-]+):1\b/g, "$1");

@@ -1,5 +1,4 @@
-// Plays a scenario and returns it with the effects that really came out.
-// Judges nothing: tests compare it with the text that was played.
+// Runs a scenario and returns its text with the actual effects, which tests compare with the original.
 import { isQuery, perform } from "./commands.js";
 import { parseCommand, parseScript, printScript, type Script } from "./script.js";
 import { World } from "./world.js";

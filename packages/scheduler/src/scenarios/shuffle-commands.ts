@@ -1,5 +1,5 @@
-// Commands of scenario files about P2P shuffles: what worker plugins ask, and the layout that a
-// Python peer makes. Other requests are in request-commands.ts.
+// Scenario commands for P2P shuffles: requests from worker plugins, and Python's layout replies. Other
+// requests are in request-commands.ts.
 import { Pickled, type WorkerAddress } from "@acme/protocol";
 import type { CoreRequest } from "../core/index.js";
 import type { Handler, World } from "./world.js";
@@ -25,7 +25,7 @@ export const shuffleCommands: Record<string, Handler> = {
     const request = { op: "shuffle_barrier" as const, id, run_id: Number(run) };
     ask(world, { ...request, consistent: consistent !== "inconsistent" });
   },
-  /** `plan 1 w1 w2`: by question 1 these got partitions; `plan 1 error=why` */
+  /** `plan 1 w1 w2` answers question 1 with these participants. `plan 1 error=why` fails it. */
   plan(world, { words: [questionId = "0", ...workers], options }) {
     const error = options.get("error");
     const layout =

@@ -1,5 +1,5 @@
-// A scheduler core with people around it: names for links, the clock, and the run ids it gave out.
-// Commands turn lines of a scenario into events; everything the core answers is printed.
+// The test harness around a scheduler core, with named links, a clock and the assigned run ids. It feeds a
+// scenario's events to the core, and prints the output.
 import type { ClientToScheduler, WorkerToScheduler } from "@acme/protocol";
 import {
   clearOutbox,
@@ -25,7 +25,7 @@ export class World {
   events: SchedulerEvent[] = [];
   /** Answers of queries in the current block. */
   answers: string[] = [];
-  /** Called while the outbox is full. */
+  /** Called after each step, before the outbox is cleared. */
   watch: () => void = () => {};
   /** Current link of a name, and the name of each link. */
   readonly links = new Map<string, Link>();

@@ -1,12 +1,12 @@
-// Dask's own HTTP routes, as far as its extension for JupyterLab asks for them: which plots there are, each in
-// a frame, and a few counts. A plot is a view of our page alone. Paths and shapes are those of
+// The Dask HTTP routes that its JupyterLab extension uses: the list of plots, each plot for an iframe, and
+// a few counts. A plot is a single view of acme's dashboard. Paths and formats follow
 // distributed/dashboard/scheduler.py and distributed/http/scheduler.
 import { escapeHtml } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import type { Page } from "./detail-pages.js";
 import { dashboardFile } from "./report.js";
 
-/** Views by the names of dask's plots, which layouts of JupyterLab are written with. */
+/** Maps Dask's plot names, which JupyterLab layouts use, to dashboard views. */
 const plots: Readonly<Record<string, string>> = {
   "task-stream": "tasks",
   progress: "",
@@ -47,8 +47,8 @@ const json = (make: () => object): Page => ({
 });
 
 /**
- * One view without navigation. Browsers keep no cookies for a frame in a page of another site, so that the
- * token stays in the addresses of all that the page loads.
+ * Serves one view without navigation. Browsers block cookies in cross-site frames, so the token is added to
+ * every URL that the page loads.
  */
 function framed(path: string): Page {
   const page = dashboardFile("index.html").replace("<html", `<html data-view="${path}"`);
@@ -64,7 +64,7 @@ function framed(path: string): Page {
   };
 }
 
-/** What dask counts by looking at every task is left out. */
+/** Omits the counts for which Dask iterates over all tasks. */
 function countsOf(state: SchedulerState): object {
   const { clients, threads, tasks, memory } = view.status(state);
   const workers = [...state.workers.values()];

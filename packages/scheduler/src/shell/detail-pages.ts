@@ -1,5 +1,5 @@
-// Answers to pages that take more than a look at the state: what workers have to be asked for, and what is
-// put together a little in each turn. What they tell is the view's business.
+// Builds the dashboard responses that need requests to workers, or that are computed over several turns of
+// the event loop. Their content comes from the core's view.
 import { AcmeError, type WireValue, workerAddress } from "@acme/protocol";
 import type {
   GraphView,
@@ -18,21 +18,21 @@ import type { ShellContext } from "./shell-context.js";
 
 export interface Page {
   readonly contentType: string;
-  /** Other sites may show it in a frame, with the token in its address; it changes nothing. */
+  /** True for a read-only page that other sites may embed in a frame, with the token in its URL. */
   readonly isFramed?: boolean;
-  /** The same buffer for the same answer. Bad queries are errors with words for whoever asked. */
+  /** Returns the body, as the same Buffer if it is unchanged. Throws QueryError for a bad query. */
   body(query: URLSearchParams): string | Buffer | Promise<Buffer>;
 }
 
 type Shell = Pick<ShellContext, "state" | "pool">;
 type Worker = Parameters<typeof view.workerDetails>[1];
 
-/** A page was asked for with what it does not understand, or about what is not there. */
+/** Thrown when a page's query is invalid, or refers to something that does not exist. */
 export class QueryError extends AcmeError {
   readonly code = "BAD_QUERY";
 }
 
-/** Whole numbers from 0 on; what is not given is left out. */
+/** Parses query parameters as non-negative numbers, omitting those that are absent. */
 export function numbersIn<Name extends string>(
   query: URLSearchParams,
   ...names: readonly Name[]
@@ -87,7 +87,7 @@ async function detailsOf(shell: Shell, worker: Worker): Promise<WorkerDetails> {
   return { ...details, log };
 }
 
-/** Null: it does not answer. */
+/** Fetches a worker's log, or returns null if the worker does not respond. */
 async function logOf({ pool }: Shell, address: string, isOurs: boolean): Promise<Notice[] | null> {
   const { pageLogLines: n, pageAnswerMs: timeoutMs } = shellLimits;
   try {
@@ -104,7 +104,7 @@ async function logOf({ pool }: Shell, address: string, isOurs: boolean): Promise
   }
 }
 
-/** dask's [level, "time - logger - LEVEL - text"]; Python's clocks say what people have on their walls. */
+/** Parses Dask's [level, "time - logger - LEVEL - text"]. Python workers log in local time. */
 function line(said: WireValue, isUtc: boolean): Notice[] {
   if (!Array.isArray(said) || typeof said[1] !== "string") return [];
   const parts = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d),(\d{3}) - (?:\S+ - [A-Z]+ - )?/.exec(said[1]);
@@ -121,7 +121,7 @@ export const profilePage = (shell: Shell, query: URLSearchParams): Promise<Profi
   profileOf(shell, { worker: query.get("worker"), key: query.get("function") });
 
 interface ProfileQuery {
-  /** Address of the only one to ask. */
+  /** Restricts the profile to the worker with this address. */
   readonly worker?: string | null;
   /** Name of a function. */
   readonly key?: string | null;
@@ -129,7 +129,7 @@ interface ProfileQuery {
   readonly start?: number;
 }
 
-/** What functions did, as some workers have seen it. */
+/** Merges the profiles of a sample of workers. */
 export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Profile> {
   const { worker: only = null, key = null, start = null } = query;
   const { state, pool } = shell;
@@ -139,7 +139,7 @@ export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Prof
   const asked = all.filter((_, i) => i % every === 0);
   const request = { op: "profile", key, start, stop: null };
   const answers = await Promise.all(
-    // One that does not answer, or takes no samples, is left out.
+    // Skip workers that do not respond or do not profile.
     asked.map((address) => pool.call(address, request, { timeoutMs }).catch(() => null)),
   );
   const trees = answers.filter((one) => one instanceof Map && one.has("children"));
@@ -147,7 +147,7 @@ export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Prof
   return { samples: root.value, workers: trees.length, workerCount: state.workers.size, root };
 }
 
-/** All that a report tells, with what workers have to be asked for. */
+/** Collects the data for a performance report, including logs and profiles from workers. */
 export async function recordNow(
   shell: ShellContext,
   about: Pick<Recording, "title" | "startMs" | "code">,

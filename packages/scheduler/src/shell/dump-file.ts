@@ -1,5 +1,5 @@
-// Writes what everybody knows into a file on the scheduler's machine, as dask's scheduler does when
-// asked for a dump at a URL. Knows paths and file URLs; other stores need libraries of Python.
+// Writes a cluster dump to a file on the scheduler's machine, for Dask's dump_cluster_state_to_url. Only
+// paths and file URLs are supported, because other storage needs Python libraries.
 import { writeFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -29,7 +29,7 @@ export async function writeDump(
   return null;
 }
 
-/** A file URL of Python's may be relative: `file://name`. */
+/** Python allows relative file URLs, such as `file://name`. */
 function pathOf(url: string): string {
   const [, scheme, rest] = /^(\w+):\/\/(.*)$/s.exec(url) ?? [];
   if (scheme === undefined || rest === undefined) return url;
@@ -50,10 +50,10 @@ const encoders = new Map<string, Encoder>([
   ["yaml", (state) => dumpLines(state(), pause)],
 ]);
 
-// A dump as text with a line for each task, worker or event: JSON, which is YAML too. It is made a
-// few lines at a time, since there may be a million.
+// A YAML dump is written as JSON, which is valid YAML, with one line per task, worker or event. It is
+// generated in chunks, because there may be a million lines.
 
-/** The whole, its sections, and the entries of each; what these hold stands in their line. */
+/** The nesting levels that are split into lines. Deeper values stay on one line. */
 const levels = 3;
 const charactersAtOnce = 64 * 1024;
 
@@ -115,7 +115,7 @@ function plain(_: string, value: unknown): unknown {
 const asObject = (entries: Iterable<readonly unknown[]>): object =>
   Object.fromEntries(Array.from(entries, ([key, item]) => [String(key), item]));
 
-/** Asks the workers; the rest is made by the function it gives, as late as possible. */
+/** Fetches the workers' state, and returns a function that adds the scheduler's state when called. */
 export async function clusterState(
   shell: ShellContext,
   exclude: readonly string[],

@@ -1,6 +1,5 @@
-// Passes a request on to workers or their nannies as it came (`broadcast`, `proxy`), and says who is
-// asked when all are: what only Python understands goes to Python's alone, unless somebody names a
-// worker. Decides nothing else.
+// Forwards requests unchanged to workers or their nannies (`broadcast` and `proxy`). A broadcast of a
+// Python-only op skips acme workers, unless the caller names them.
 import { RpcError, type RpcPool } from "@acme/comm";
 import {
   AcmeError,
@@ -16,16 +15,16 @@ import { messageOf, pythonName } from "./python-replies.js";
 import type { ShellContext } from "./shell-context.js";
 
 interface Wanted {
-  /** Addresses or names; absent, with no hosts: all. */
+  /** Addresses or names. If both this and `hosts` are absent, all workers are selected. */
   workers?: readonly string[] | undefined;
   hosts?: readonly string[] | undefined;
-  /** Their nannies instead; a worker without one has nobody who could answer for it. */
+  /** True to send to the workers' nannies instead. Workers without a nanny are skipped. */
   nanny?: boolean | undefined;
 }
 
 const ourOps: ReadonlySet<string> = new Set(workerRequest.ops);
 
-/** {worker: address to ask}; null: it was named, and there is no such worker. */
+/** Maps each worker to the address to call, or to null if the named worker does not exist. */
 type Recipients = ReadonlyMap<string, string | null>;
 
 export function workersThatAnswer(
@@ -44,7 +43,7 @@ export function workersThatAnswer(
   for (const name of workers ?? []) {
     const found = view.named(state, [name]);
     if (found.length === 0) recipients.set(name, null);
-    // The caller looks the answer up by the address as it wrote it.
+    // Keep the caller's spelling of the address, because it looks up the reply by that.
     for (const one of found) add(one.address.endsWith(`://${name}`) ? name : one.address, one);
   }
   const others =
@@ -60,15 +59,15 @@ export function pythonWorkers({ state }: Pick<ShellContext, "state">): string[] 
   return [...state.workers.values()].flatMap((one) => (one.acme === 0 ? [one.address] : []));
 }
 
-/** A peer did not answer a request that was passed on. */
+/** Thrown when a forwarded request fails. */
 class ForwardError extends AcmeError {
   readonly code = "FORWARD_FAILED";
   readonly address: string;
-  /** What dask's scheduler raises in such a case. */
+  /** The exception that Dask's scheduler raises in this case. */
   readonly raises: PythonException;
 
   constructor(address: string, cause: unknown) {
-    // Dask's clients are told what the peer said and no more.
+    // If the peer replied with an error, Dask's clients expect exactly its text.
     const text = cause instanceof RpcError ? cause.remoteText : undefined;
     super(text ?? `${address} did not answer the request passed on to it: ${messageOf(cause)}`, {
       cause,
@@ -78,10 +77,10 @@ class ForwardError extends AcmeError {
   }
 }
 
-/** A request names a worker that the scheduler does not know. */
+/** Thrown when a request names a worker that is not registered. */
 class UnknownWorkerError extends AcmeError {
   readonly code = "UNKNOWN_WORKER";
-  /** Dask's scheduler tries to connect, and fails. */
+  /** Dask's scheduler raises OSError here, because it tries to connect. */
   readonly raises: PythonException = "OSError";
 
   constructor(name: string) {
@@ -92,19 +91,19 @@ class UnknownWorkerError extends AcmeError {
   }
 }
 
-/** What stands in the answer for a peer that failed. */
+/** Returns the value that replaces a failed peer's reply. */
 type OnForwardError = (error: unknown) => WireValue;
 
 export interface ForwardOptions {
   pool: RpcPool;
-  /** What stands in the place of a failed answer; "raise": the whole request fails; "ignore": nothing. */
+  /** Whether a peer's failure fails the whole request, is omitted, or is replaced by a value. */
   onError: "raise" | "ignore" | OnForwardError;
   signal?: AbortSignal | undefined;
-  /** For each answer; default `shellLimits.forwardTimeoutMs`. */
+  /** The timeout per reply. Defaults to `shellLimits.forwardTimeoutMs`. */
   timeoutMs?: number | undefined;
 }
 
-/** Asks all addresses at once. */
+/** Sends a request to all recipients concurrently, and collects their replies. */
 export async function broadcast(
   request: unknown,
   addresses: Recipients,

@@ -1,5 +1,5 @@
-// Brings values from workers to whoever asks the scheduler for them, frames untouched. Reads who
-// holds what through a function; a replica that turns out to be gone is reported, not decided on.
+// Moves values between clients and workers through the scheduler (`gather` and `scatter`), without decoding
+// them. Missing replicas are reported to the core.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcPool } from "@acme/comm";
@@ -25,13 +25,13 @@ type GatherLimits = Record<
 interface GatherOptions {
   pool: Pick<RpcPool, "call">;
   holders: (key: TaskKey) => readonly WorkerAddress[];
-  /** Bytes of a value, as far as known: what one message asks for has to fit into the worker. */
+  /** Returns a value's size if known. Used to keep each reply within the worker's memory. */
   nbytes: (key: TaskKey) => number;
-  /** A worker that was asked did not have these, or did not answer at all. */
+  /** Called when a worker lacks these keys, or does not respond. */
   onMissing: (address: WorkerAddress, keys: readonly TaskKey[]) => void;
-  /** What the values are for can read these alone, as dask's `get_data` is told; else anything. */
+  /** The serializers that the recipient can read, passed to `get_data`. If absent, any are allowed. */
   serializers?: unknown;
-  /** Nobody waits for the values any more. */
+  /** Aborted when the values are no longer needed. */
   signal?: AbortSignal | undefined;
   limits?: Partial<GatherLimits> | undefined;
 }
@@ -41,7 +41,7 @@ interface Gathered {
   missing: TaskKey[];
 }
 
-/** Asks one holder after another for each key; several peers at a time, each one message after another. */
+/** Fetches each key, trying its holders in turn. Peers are asked concurrently, one batch at a time. */
 export function gather(keys: readonly TaskKey[], options: GatherOptions): Promise<Gathered> {
   return new Gathering(options).run(keys);
 }
@@ -58,7 +58,7 @@ class Gathering {
   readonly #options: GatherOptions;
   readonly #limits: GatherLimits;
   readonly #values: Gathered["values"] = new Map();
-  /** Holders that turned out to lack a key. A busy one is not among them: it still has it. */
+  /** The holders that turned out to lack each key. Busy holders are not included. */
   readonly #without = new Map<TaskKey, Set<WorkerAddress>>();
 
   constructor(options: GatherOptions) {
@@ -97,7 +97,7 @@ class Gathering {
     return { values: this.#values, missing };
   }
 
-  /** Which peer is asked for which keys: one that was not busy, with as few keys as can be. */
+  /** Assigns each key to a holder, preferring those that were not busy and have the fewest keys. */
   #plan(wanted: readonly TaskKey[], busy: ReadonlySet<WorkerAddress>) {
     const open = new Map<WorkerAddress, Batch>();
     const batches: Batch[] = [];
@@ -202,7 +202,7 @@ export class Scattered {
     this.#values.set(requestId, values);
   }
 
-  /** The request was answered: nothing is needed any more. */
+  /** Releases the values of a scatter that has been answered. */
   drop(requestId: RequestId): void {
     this.#values.delete(requestId);
   }

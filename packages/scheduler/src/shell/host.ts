@@ -1,5 +1,5 @@
-// What a program needs that runs a scheduler in a thread: the host, and nothing that the thread
-// itself would load.
+// The entry point for programs that host a scheduler in a thread. It excludes the code that only the thread
+// needs.
 export {
   type HostedScheduler,
   type HostedSchedulerOptions,

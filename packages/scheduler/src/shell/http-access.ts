@@ -1,14 +1,14 @@
-// Who may read over HTTP: whoever knows the token, as a header, once in the address, or as the
-// cookie that it was exchanged for. Judges headers and opens nothing; tokens never leave in a text.
+// Authenticates HTTP requests. The token is accepted in a header or in the URL, where it can be exchanged
+// for a cookie. Error messages never contain the token.
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP } from "node:net";
 import { assert } from "@acme/protocol";
 
-/** What becomes of a request. */
+/** The result of authenticating a request. */
 type Verdict =
   | { type: "allowed" }
-  /** The token was in the address: keep it as a cookie, and go where it is not. */
+  /** The token was in the URL. A browser gets a cookie, and is redirected to the URL without it. */
   | { type: "entered"; cookie: string; search: string }
   | { type: "refused"; text: string };
 
@@ -20,29 +20,30 @@ export class HttpAccess {
   readonly #token: Buffer;
   readonly #cookieName: string;
   /**
-   * Does not tell the token: a browser shows cookies to any port. Nor does one that was seen there
-   * open the next scheduler of the cluster, which has the same token.
+   * The cookie does not reveal the token, because browsers send cookies to every port of a host. It is also
+   * random, so that a leaked cookie does not work for the cluster's next scheduler, which has the same
+   * token.
    */
   readonly #cookie: string;
   readonly #cookieDigest: Buffer;
   readonly #names: ReadonlySet<string>;
 
-  /** @param names - of this machine, under which a browser may ask */
+  /** @param names - the host names under which browsers may reach this machine */
   constructor(token: string, names: readonly string[]) {
     assert(token.length >= 16, "a token of at least 16 characters");
     this.#token = digest(token);
     this.#cookie = createHmac("sha256", token).update(randomBytes(32)).digest("base64url");
     this.#cookieDigest = digest(this.#cookie);
-    // Clusters behind tunnels share the host and must not overwrite each other's cookies; the next
-    // scheduler of this one shall, since browsers keep them.
+    // Derive the name from the token. Clusters tunneled to the same host then keep separate cookies, while
+    // this cluster's next scheduler overwrites the old one.
     const name = createHmac("sha256", token).update("acme status cookie").digest("hex");
     this.#cookieName = `acme-${name.slice(0, 8)}`;
     this.#names = new Set(["localhost", ...names].map((name) => name.toLowerCase()));
   }
 
   /**
-   * Whether a `Host` header means this machine. A page from elsewhere whose name was made to point
-   * here (DNS rebinding) has another; an address of digits cannot be made to point anywhere.
+   * Checks that a `Host` header names this machine, which prevents DNS rebinding. IP addresses are always
+   * accepted, because they cannot be rebound.
    */
   isHost(header: string | undefined): boolean {
     const name = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(header ?? "")?.[1]?.replace(/^\[|\]$/g, "");
@@ -75,7 +76,7 @@ export class HttpAccess {
 
 const wrong: Verdict = { type: "refused", text: `This is not the cluster's token.\n${remedy}` };
 
-/** Digests have one length, so that comparing them tells nothing, not even that of the token. */
+/** Digests have a fixed length, so comparing them does not even leak the token's length. */
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 const same = (a: Buffer, b: Buffer): boolean => timingSafeEqual(a, b);
 

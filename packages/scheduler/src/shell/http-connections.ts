@@ -1,12 +1,11 @@
-// How many connections the HTTP server holds at once: where there are too many, the one that has
-// been without a request for longest makes room, so that those who only connect keep nobody out.
-// Must not know what is asked or answered.
+// Limits the HTTP server's open connections. At the limit, the connection that has been idle longest is
+// closed, so that idle connections cannot lock users out.
 import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
-/** Keeps a server's open connections at a number; those within a request stay as they are. */
+/** Limits a server to `max` connections. Connections with an active request are never closed. */
 export function boundConnections(server: Server, max: number): void {
-  // In the order in which they began to wait.
+  // Idle connections, oldest first.
   const waiting = new Set<Socket>();
   let open = 0;
 

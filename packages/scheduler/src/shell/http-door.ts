@@ -1,18 +1,18 @@
-// Where the scheduler's HTTP server can be reached. It listens at once, but most schedulers of programs are
-// never looked at: whoever answers (http.ts) is loaded when the first connection comes.
+// Opens the scheduler's HTTP port. Most dashboards are never viewed, so the actual server (http.ts) is only
+// loaded on the first connection.
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { isLoopback } from "@acme/comm";
 import { AcmeError } from "@acme/protocol";
 
 export interface HttpServer {
-  /** Address that it listens on, in digits. */
+  /** The IP address that the server listens on. */
   readonly host: string;
   readonly port: number;
-  /** @param isFinal - no scheduler will take the place of this one, which open pages are told */
+  /** @param isFinal - true to notify open dashboards that no scheduler will replace this one */
   close(isFinal?: boolean): Promise<void>;
 }
 
-/** The HTTP address cannot be listened on. */
+/** Thrown when the server cannot listen on the HTTP address. */
 class HttpListenError extends AcmeError {
   readonly code = "HTTP_LISTEN_FAILED";
   readonly portTaken: boolean;
@@ -23,11 +23,11 @@ class HttpListenError extends AcmeError {
   }
 }
 
-/** Takes over where somebody else listened. */
+/** The lazily loaded HTTP server, which takes over the listening socket. */
 export interface Answering {
-  /** Once it resolves, all that connect later are its business. */
+  /** Takes over a listener. Once this resolves, new connections go directly to this server. */
   listen(where: Server): Promise<void>;
-  /** One who had connected before. */
+  /** Accepts a connection that arrived before the takeover. */
   welcome(socket: Socket): void;
   close(isFinal?: boolean): Promise<void>;
 }
@@ -35,9 +35,9 @@ export interface Answering {
 export interface DoorOptions {
   /** `host:port`, `:port` or a port; port 0 takes a free one. */
   address: string;
-  /** Called once, when somebody comes. */
+  /** Loads the server. Called once, on the first connection. */
   answering: (host: string) => Promise<Answering>;
-  /** Like dask, takes a free port rather than failing when the one asked for is taken. */
+  /** Receives warnings, for example when the port is in use and a free one is taken, as in Dask. */
   onWarning: (message: string) => void;
 }
 
@@ -96,7 +96,7 @@ export interface HttpAddress {
   readonly port: number;
 }
 
-/** A text is no address for the HTTP server. */
+/** Thrown when an HTTP address cannot be parsed. */
 class HttpAddressError extends AcmeError {
   readonly code = "HTTP_ADDRESS";
 

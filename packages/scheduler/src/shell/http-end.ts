@@ -1,5 +1,6 @@
-// The requests of open dashboards that are answered when the scheduler shuts down. A page that polls would
-// miss that moment, above all in a background tab, and the scheduler cannot wait for its next request.
+// Holds the `/end.json` requests of open dashboards, and answers them when the scheduler shuts down.
+// Polling would miss that moment, especially in a background tab, and the scheduler cannot wait for the
+// next poll.
 import type { ServerResponse } from "node:http";
 import { shellLimits } from "./limits.js";
 
@@ -10,9 +11,9 @@ export class EndRequests {
     return this.#waiting.size >= shellLimits.endRequests;
   }
 
-  /** @param response - its headers are written, and its body is yet to come */
+  /** Keeps a response open until shutdown. Its headers must already be written. */
   hold(response: ServerResponse): void {
-    // JSON may begin with white space. It keeps our own timeout, and those of proxies, from expiring.
+    // JSON allows leading whitespace. Writing some prevents idle timeouts here and in proxies.
     const keepOpen = () => response.write("\n");
     const timer = setInterval(keepOpen, shellLimits.httpTimeoutMs / 2).unref();
     keepOpen();
@@ -24,7 +25,7 @@ export class EndRequests {
     response.once("prefinish", () => clearInterval(timer));
   }
 
-  /** Resolves once the operating system has the answers, or a reader has been too slow. */
+  /** Answers all held requests. Resolves once the data is flushed, or after a timeout for slow readers. */
   async answer(make: () => object): Promise<void> {
     if (this.#waiting.size === 0) return;
     const body = JSON.stringify(make());

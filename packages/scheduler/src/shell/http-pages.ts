@@ -1,5 +1,5 @@
-// What the scheduler shows over HTTP, by path: the dashboard, its numbers, and metrics.
-// Who may see it is http.ts's to say. Numbers are read through the core's view.
+// The scheduler's HTTP routes: the dashboard, its JSON data and Prometheus metrics. Data is read through
+// the core's view, and http.ts handles authentication.
 import type { Ending, Status } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import { daskPages } from "./dask-pages.js";
@@ -23,7 +23,7 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
     ["/status", file("index.html", "text/html")],
     ["/dashboard.css", style],
     ["/dashboard.js", script],
-    // As they were called before.
+    // Former paths, kept for compatibility.
     ["/status.css", style],
     ["/status.js", script],
     ["/status.json", json(() => statusOf(shell))],
@@ -56,7 +56,7 @@ function statusOf({ state, counters: { busyMs, longestStepMs } }: ShellContext):
   return { ...view.status(state), atMs: nowMs(), loop: { busyMs, longestStepMs } };
 }
 
-/** What an open page goes on showing when the scheduler is gone. */
+/** Returns the final data, which an open dashboard keeps showing after the scheduler has exited. */
 export function endingOf(shell: ShellContext): Ending {
   const { state } = shell;
   const most = shellLimits.endTimelineParts;
@@ -77,7 +77,7 @@ function file(name: string, type: string): Page {
 
 const nowMs = (): number => performance.timeOrigin + performance.now();
 
-/** Made anew only when the last answer to the same question is older than a moment, however many ask. */
+/** Creates a JSON page whose responses are briefly cached per query, and shared by all readers. */
 function json(make: (query: URLSearchParams) => object | Promise<object>): Page {
   const answers = new Map<string, Promise<Buffer>>();
   const answer = async (query: URLSearchParams) => Buffer.from(JSON.stringify(await make(query)));
@@ -101,9 +101,9 @@ function json(make: (query: URLSearchParams) => object | Promise<object>): Page 
   };
 }
 
-// The scheduler's numbers in Prometheus' text form, under the names dask gives them, and for the
-// process under those of the Prometheus clients of Python and Node. Reads the state and the loop's
-// counters, and counts nothing itself. Corresponds to distributed/http/scheduler/prometheus.
+// Formats the metrics in Prometheus' text format, like distributed/http/scheduler/prometheus. Scheduler
+// metrics use Dask's names where it has them, and process metrics those of the Python and Node Prometheus
+// clients.
 function metricsText({ state, counters }: ShellContext): string {
   const lines: string[] = [];
   const metric = (name: string, type: "gauge" | "counter", help: string) => {
@@ -150,7 +150,7 @@ function metricsText({ state, counters }: ShellContext): string {
   return `${lines.join("\n")}\n`;
 }
 
-/** A label as Prometheus wants it; the values here are names of our own, or an id. */
+/** Formats a Prometheus label. The values are always internal names or ids. */
 function label(name: string, value: string): string {
   const escaped = value.replace(/[\\"]/g, "\\$&").replaceAll("\n", "\\n");
   return `{${name}="${escaped}"}`;

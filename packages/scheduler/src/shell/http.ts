@@ -1,6 +1,5 @@
-// The scheduler's small HTTP server, hardened for machines that are shared: `/health` for all, the
-// rest for who has the token. Only GET and HEAD, and no line of a log about a request.
-// What the pages hold is http-pages.ts's to say.
+// The scheduler's HTTP server, hardened for shared machines. `/health` is public, and everything else needs
+// the token. It accepts only GET and HEAD, and never logs requests. The routes are in http-pages.ts.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { hostname } from "node:os";
 import { promisify } from "node:util";
@@ -13,9 +12,9 @@ import { EndRequests } from "./http-end.js";
 import { shellLimits } from "./limits.js";
 
 export interface HttpOptions {
-  /** Of this machine, under which it is asked for. */
+  /** A name of this machine to accept in the `Host` header. */
   host: string;
-  /** Without it only `/health` answers. */
+  /** The token that every path except `/health` requires. */
   token: string;
   pages: ReadonlyMap<string, Page>;
   /** The answer to `/end.json`. */
@@ -57,7 +56,7 @@ function boundedServer(onRequest: (q: IncomingMessage, r: ServerResponse) => voi
   );
   server.maxHeadersCount = shellLimits.httpHeaders;
   boundConnections(server, shellLimits.httpConnections);
-  // Also for who asks and does not read.
+  // Also time out clients that send a request but never read the response.
   server.setTimeout(httpTimeoutMs, (socket) => socket.destroy());
   return server;
 }
@@ -74,7 +73,7 @@ function respond(request: IncomingMessage, answer: Answer, site: Site): void {
   if (!access.isHost(request.headers.host)) {
     answer.text(421, "Unknown host name: use its IP address or localhost.\n");
   } else if (request.method !== "GET" && request.method !== "HEAD") {
-    // What it sends along is not read.
+    // Close the connection, because the request body is not read.
     answer.text(405, "only GET and HEAD\n", { allow: "GET, HEAD", connection: "close" });
   } else if (path === "/health") answer.text(200, "ok\n");
   else {
@@ -95,7 +94,7 @@ function respond(request: IncomingMessage, answer: Answer, site: Site): void {
   }
 }
 
-/** Programs that know Dask's dashboard put a page behind the whole link: `/status?token=…/json/counts.json`. */
+/** Splits a URL. Dask tools append paths to the whole link, as in `/status?token=…/json/counts.json`. */
 function targetOf(url: string): { path: string; search: string } {
   const [place = "", query = ""] = url.split("?", 2);
   const appended = /^(.*\btoken=[\w-]+)(\/[^&]+)$/.exec(query);
@@ -128,8 +127,8 @@ async function show(
 const gzippedBodies = new WeakMap<Buffer, Promise<Buffer>>();
 
 /**
- * Once for all who get the same, and in another thread: to write a large answer a hundred times takes the
- * scheduler longer than to write a small one, and many pages are read through a tunnel.
+ * Compresses a body off the main thread, once for all its readers. This saves the scheduler from writing a
+ * large response many times, and helps users who connect through a tunnel.
  */
 function gzipped(body: Buffer): Promise<Buffer> {
   const known = gzippedBodies.get(body) ?? promisify(gzip)(body, { level: 1 });
@@ -137,7 +136,7 @@ function gzipped(body: Buffer): Promise<Buffer> {
   return known;
 }
 
-/** It keeps the cookie and shows an address without the token; programs often keep none. */
+/** Only browsers are redirected with a cookie, because other programs often do not store cookies. */
 const isBrowser = ({ headers }: IncomingMessage): boolean =>
   headers.accept?.includes("text/html") === true;
 
@@ -158,7 +157,7 @@ const framedHeaders = Object.fromEntries(
     .map(([name, value]) => [name, value.replace("; frame-ancestors 'none'", "")]),
 );
 
-/** One response; whatever it is, no other site may use it. */
+/** Writes one response, with the security headers that prevent cross-site use. */
 class Answer {
   readonly #response: ServerResponse;
 

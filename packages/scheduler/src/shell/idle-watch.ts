@@ -1,21 +1,21 @@
-// Ends a scheduler that nobody uses: dask's --idle-timeout. Looks a few times per timeout, so that
-// it ends soon after the time is up and never before.
+// Implements Dask's --idle-timeout. Activity is checked several times per timeout, so the scheduler stops
+// soon after the deadline, and never before it.
 import { shellLimits } from "./limits.js";
 
 interface IdleWatchOptions {
   idleTimeoutMs: number;
-  /** A number that differs whenever something happened in between. */
+  /** Returns a counter that changes with any activity. */
   activity: () => number;
-  /** Tasks are waiting or running: quiet, but not idle. */
+  /** Returns true if tasks are ready or running, in which case the scheduler is not idle. */
   hasWork: () => boolean;
   onIdle: () => void;
 }
 
-/** @returns how to stop watching */
+/** Calls `onIdle` after the idle timeout. Returns a function that stops watching. */
 export function watchIdleness(options: IdleWatchOptions): () => void {
   const { idleTimeoutMs, activity, hasWork, onIdle } = options;
   let seen = activity();
-  /** When it was first seen to be quiet; when exactly work ended between two looks is unknown. */
+  /** The time of the first check that found no activity. The exact start of idleness is unknown. */
   let sinceMs: number | null = null;
   const look = () => {
     const nowMs = performance.now();

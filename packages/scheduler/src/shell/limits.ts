@@ -1,42 +1,42 @@
-// Every bound of the scheduler's shell by name; those of the core are in core/limits.ts.
-// What may be set by a user is no limit but an option, and stands with the options.
+// Fixed limits and timeouts of the scheduler's shell. The core's are in core/limits.ts, and user settings
+// are in SchedulerServerOptions.
 const MiB = 2 ** 20;
 
 export const shellLimits = Object.freeze({
   /** Unsent bytes on a link above which the core is told of a backlog. */
   backlogBytes: MiB,
-  /** A worker may have unsent bytes for its whole memory limit; without one, so many. */
+  /** The send queue limit for a worker without a memory limit. Other workers use their memory limit. */
   unlimitedWorkerQueueBytes: 65_536 * MiB,
   /** Peers asked at once for the values of one gather. */
   gatherPeers: 64,
   /** Keys asked of one peer in one message, so that no reply grows without bound. */
   gatherKeysPerMessage: 10_000,
-  /** Bytes asked of one worker in one message, which it holds twice; one larger value goes alone. */
+  /** Bytes per `get_data`, which the worker must hold twice. A larger value is requested alone. */
   gatherBytesPerMessage: 16 * MiB,
-  /** A gather whose holders are all busy asks again after this, dask's pause. */
+  /** The delay before retrying when all holders are busy, as in Dask. */
   gatherBusyPauseMs: 150,
-  /** And gives up after this long: the keys are reported missing to whoever asked. */
+  /** How long holders may stay busy before their keys are reported as missing. */
   gatherBusyMaxMs: 300_000,
-  /** For the machine of a silent worker to accept a connection. */
+  /** The connection timeout when probing an unresponsive worker's machine. */
   reachMs: 3_000,
-  /** A `get_data` or `update_data` has failed when no byte has moved for so long. */
+  /** A `get_data` or `update_data` fails after this long without progress. */
   transferStallMs: 300_000,
-  /** For a request that is passed on to workers (`broadcast`, `proxy`); one that is gone ends it at once. */
+  /** The timeout of forwarded requests (`broadcast`, `proxy`). Losing the worker ends them at once. */
   forwardTimeoutMs: 24 * 3_600_000,
-  /** Time that replies about very many tasks take of each turn, whoever waits for them. */
+  /** The time per event loop turn that all long replies together may use. */
   longRepliesPerTurnMs: 5,
-  /** A reply about fewer tasks is written at once. */
+  /** A reply about fewer tasks than this is encoded at once. */
   longReplyLength: 1_000,
-  /** How many of them are made at the same time; others wait, and take no memory. */
+  /** Long replies built concurrently. Others wait without using memory. */
   longRepliesAtOnce: 2,
-  /** Connections that are told which workers come and go. */
+  /** Connections subscribed to worker status changes. */
   workerWatchers: 1_000,
-  /** Bytes of uploaded files kept for those who unfold graphs. */
+  /** Bytes of uploaded files kept for materializing graphs. */
   uploadBytes: 512 * MiB,
-  /** Workers asked for a page's profile, and for how long one may take to answer a page. */
+  /** Workers sampled for the dashboard's profile, and the timeout of its requests to workers. */
   profileWorkers: 32,
   pageAnswerMs: 5_000,
-  /** Performance reports that are recorded at a time, and how often workers are asked meanwhile. */
+  /** Concurrent performance reports, and the interval at which they renew the workers' profiling. */
   recordings: 100,
   askForSamplesMs: 5_000,
   /** Lines of a worker's log on its page. */
@@ -45,37 +45,37 @@ export const shellLimits = Object.freeze({
   profileShare: 0.002,
   /** Depth of a tree of profile samples. */
   profileDepth: 500,
-  /** Failed tasks and workers that a report tells all about. */
+  /** Failed tasks and workers whose details a report includes. */
   reportTasks: 100,
   reportWorkers: 32,
-  /** Pause between two looks for a progress bar. */
+  /** The bounds on a progress bar's update interval. */
   feedMinMs: 50,
   feedMaxMs: 60_000,
   /** Request line and headers of an HTTP request. */
   httpHeaderBytes: 16 * 1024,
   httpHeaders: 64,
-  /** For the headers, for a request, between two requests, and for a reader who does not read. */
+  /** The timeout for receiving headers or a request, for idle connections, and for stalled readers. */
   httpTimeoutMs: 10_000,
   /**
-   * Beyond them the connection without a request for longest makes room. A browser opens up to six for a
-   * page, and a hundred pages are open at once.
+   * Open HTTP connections, above which the longest idle one is closed. Allows for a hundred dashboards with
+   * six connections each.
    */
   httpConnections: 640,
   /** Requests that wait for the end of the scheduler: one per browser. */
   endRequests: 64,
-  /** How long a scheduler that shuts down waits for those that do not read their answer. */
+  /** How long shutdown waits for slow readers of `/end.json`. */
   endAnswerMs: 500,
-  /** A task stream with so many parts is not in that answer. */
+  /** A timeline with this many parts or more is omitted from `/end.json`. */
   endTimelineParts: 4,
-  /** Between two times that the core is told how busy it was. */
+  /** The interval at which the core receives its measured busy time. */
   measureMs: 500,
-  /** An answer over HTTP that is longer is compressed for clients that accept gzip. */
+  /** Larger HTTP responses are compressed for clients that accept gzip. */
   gzipBytes: 8 * 1024,
-  /** A status younger than this is shown again, so that many readers cost what one does. */
+  /** How long a JSON response is cached, so that many readers cost no more than one. */
   statusAgeMs: 250,
-  /** One that took long to make is shown for longer, so that it takes no more than this share of the time. */
+  /** A slow response is cached longer, up to `statusAgeMaxMs`, to limit it to this share of the time. */
   answerShare: 0.005,
   statusAgeMaxMs: 1_000,
-  /** Longest pause between two looks at whether anything happened. */
+  /** The maximum interval between idle checks. */
   idleLookMaxMs: 60_000,
 });

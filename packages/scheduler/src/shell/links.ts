@@ -1,5 +1,5 @@
-// Streams of registered workers and clients, by link number. Turns batches into events and
-// outbox entries into messages; which messages, the core has decided.
+// Manages the streams of registered workers and clients, by link number. Converts incoming batches to
+// events for the core, and sends the messages in its outbox.
 
 import { connect } from "node:net";
 import { type Connection, type OnLog, parseAddress, Stream } from "@acme/comm";
@@ -28,27 +28,27 @@ import { forPython } from "./python-replies.js";
 interface LinksOptions {
   post: (event: SchedulerEvent) => void;
   onLog: OnLog;
-  /** A graph came in, and has not been posted yet. */
+  /** Called for each incoming graph before it is posted to the core. */
   onGraph: (message: UpdateGraph) => void;
-  /** An error of our own for a Python client; undefined: there is no such form of it. */
+  /** Pickles a scheduler error for a Python client, or returns undefined if that is not possible. */
   exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined;
-  /** No link of this worker is open any more: calls to it are in vain. */
+  /** Called when a worker's last link has closed, so that calls to it can be abandoned. */
   onPeerGone: (address: string) => void;
 }
 
-/** Who is at the other end: a worker by the address it serves, or a client. */
+/** The worker or client at the other end of a link. */
 export type Peer = (
   | { kind: "worker"; address: string; memoryBytes: number }
   | { kind: "client"; isPython: boolean }
 ) & {
-  /** Dask's peers and earlier releases of ours do not. */
+  /** True if the peer accepts columnar messages. Dask and older acme releases do not. */
   readsColumns?: boolean | undefined;
 };
 
 interface OpenLink {
   peer: Peer;
   stream: Stream;
-  /** The core was told of a backlog and has not been told that it is gone. */
+  /** True from when a backlog is reported to the core until it has drained. */
   backlogged: boolean;
 }
 
@@ -63,7 +63,7 @@ export class Links {
     this.#options = options;
   }
 
-  /** Number for a connection that is about to register; never used twice. */
+  /** Returns a unique link number for a connection that is about to register. */
   next(): Link {
     this.#last += 1;
     return this.#last;
@@ -78,13 +78,13 @@ export class Links {
     });
     if (peer.kind === "worker") {
       this.#linkOf.set(peer.address, link);
-      // Arguments for all its slots leave at once; the queue only points to what their tasks hold.
+      // Arguments for all slots are sent at once. The queue only references memory that tasks already hold.
       connection.allowQueued(peer.memoryBytes);
     }
     this.#open.set(link, { peer, stream, backlogged: false });
   }
 
-  /** Sends the messages of one step. What workers are to do leaves before what clients are told. */
+  /** Sends the messages of one step, to workers first and then to clients. */
   sendAll(links: ReadonlyMap<Link, readonly OutMessage[]>): void {
     for (const kind of ["worker", "client"]) {
       for (const [link, messages] of links) {
@@ -93,7 +93,7 @@ export class Links {
     }
   }
 
-  // In order. A link that is gone meanwhile takes none.
+  // Sends messages in order, or drops them if the link has closed.
   #send(link: Link, messages: readonly OutMessage[]): void {
     const open = this.#open.get(link);
     if (open === undefined) return;
@@ -114,15 +114,15 @@ export class Links {
     }
   }
 
-  /** Ends a link after what was sent; the core has asked for it. */
+  /** Closes a link at the core's request, after its pending messages are sent. */
   close(link: Link, reason: string): void {
     void this.#open.get(link)?.stream.connection.close({ reason });
   }
 
   /**
-   * Tells all workers to end, and our clients not to seek this scheduler again, unless it may return.
-   * Python's are not told: they take it for the end of their own stream, and would neither cancel nor
-   * reconnect.
+   * Tells all workers to shut down, and acme clients not to reconnect unless the scheduler may return.
+   * Python clients are not told, because they would treat it as their own close, and neither cancel their
+   * futures nor reconnect.
    */
   dismissAll(reason: string, mayReturn: boolean): void {
     for (const { peer, stream } of this.#open.values()) {
@@ -138,7 +138,7 @@ export class Links {
     if (peer.kind === "client") this.#options.post({ type: "client-gone", link, reason });
     else {
       this.#options.post({ type: "worker-gone", link, reason });
-      // A worker that registers anew may have its next link before its last one is closed.
+      // A reconnecting worker may open its new link before the old one closes.
       if (this.#linkOf.get(peer.address) !== link) return;
       this.#linkOf.delete(peer.address);
       this.#options.onPeerGone(peer.address);
@@ -182,7 +182,7 @@ export class Links {
     return messages;
   }
 
-  /** What a user may have written too large fails alone; null: without an answer. */
+  /** Reads one message. Invalid user input fails only that message, which is null if it needs no reply. */
   #readOne<M>(reader: MessageReader<M>, map: WireMap, link: Link): M | UnknownOp | null {
     try {
       return reader.read(map);
@@ -212,7 +212,7 @@ export class Links {
   }
 }
 
-/** Stands for a graph that cannot be taken: whoever wants its keys hears why. */
+/** Builds a placeholder for an invalid graph, so that the core reports the error for its keys. */
 function refusedGraph(map: WireMap, refused: string): UpdateGraph {
   const keys = map.get("keys");
   const sequence = map.get("sequence");
@@ -228,10 +228,10 @@ function isKey(value: unknown): value is WireKey {
   return orElse(() => value !== null && taskKey(value) !== undefined, false);
 }
 
-// Whether the machine of a silent worker can still be reached: its operating system accepts a
-// connection even while the worker itself is busy or stopped. Says nothing to the worker.
+// Probing an unresponsive worker only opens a TCP connection, and sends nothing. The operating system
+// accepts it even while the worker is busy or suspended.
 
-/** What says that there is no way to the machine, or nobody on it who listens. */
+/** Error codes which show that the machine is unreachable, or that nothing listens on the port. */
 const telling = new Set([
   "ECONNREFUSED",
   "ECONNRESET",
@@ -242,7 +242,7 @@ const telling = new Set([
   "ETIMEDOUT",
 ]);
 
-/** @returns null when it was reached, or when nothing can be said */
+/** Returns why an address is unreachable, or null if it was reached or the probe was inconclusive. */
 export function whyUnreachable(address: string): Promise<string | null> {
   const { scheme, host, port } = parseAddress(address);
   if (scheme === "inproc") return Promise.resolve(null);

@@ -1,5 +1,4 @@
-// Where the shell's log lines go: pino, to stderr, since stdout belongs to the user's program.
-// What is worth a line is decided by the core and the rest of the shell.
+// Creates the scheduler's pino logger. It writes to stderr, because stdout belongs to the user's program.
 import { createRequire } from "node:module";
 import { type Logger, type LogRecord, processLogger } from "@acme/runtime";
 import type { LogEntry } from "../core/index.js";
@@ -8,7 +7,7 @@ export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
 const require = createRequire(import.meta.url);
 
-/** @param onLog - takes the lines in place of standard error */
+/** @param onLog - receives log records instead of stderr */
 export const makeLogger = (level: LogLevel, onLog?: (record: LogRecord) => void): Logger =>
   processLogger("scheduler", level, () => (require("pino") as typeof import("pino")).pino, onLog);
 

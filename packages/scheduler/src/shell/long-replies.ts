@@ -1,5 +1,5 @@
-// Replies that may tell of very many tasks are written a little in each turn of the event loop, so
-// that nobody else waits for them, and few at a time. What they tell is the view's business.
+// Encodes replies about very many tasks in slices, across turns of the event loop, so that they do not
+// block other work. Only a few such replies are built at a time.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { RpcReply } from "@acme/comm";
 import { packAhead } from "@acme/protocol";
@@ -8,10 +8,10 @@ import { shellLimits } from "./limits.js";
 let endsAtMs = 0;
 let turn: Promise<void> | undefined;
 
-/** Asked between parts: nothing to go on, or a promise to wait for. */
+/** Called between slices. Returns undefined to continue, or a promise to await first. */
 export type Pause = () => Promise<void> | undefined;
 
-/** What a turn has for them is shared by all such replies; a promise once it is used up. */
+/** Returns a promise for the next turn once the time budget shared by all long replies is used up. */
 export function pause(): Promise<void> | undefined {
   const nowMs = performance.now();
   if (turn !== undefined) return nowMs < endsAtMs ? undefined : turn;
@@ -22,15 +22,15 @@ export function pause(): Promise<void> | undefined {
   return undefined;
 }
 
-/** Who waits until others have their replies, each of which may hold much while it is made. */
+/** Replies waiting to start. Concurrency is limited, because each may use a lot of memory. */
 const line: (() => void)[] = [];
 let atWork = 0;
 
 /**
- * Gives a reply once it is so far written that sending it takes next to no time.
+ * Builds a reply and encodes it in slices, so that sending it afterwards is quick.
  *
- * @param make - called when few others are being written
- * @param signal - aborted when nobody waits for it any more
+ * @param make - builds the reply, once the concurrency limit allows
+ * @param signal - aborted when the caller has disconnected
  */
 export async function inTurns<Reply extends RpcReply>(
   make: () => Reply,
@@ -55,7 +55,7 @@ export async function inTurns<Reply extends RpcReply>(
   }
 }
 
-/** Works off what may be long, with pauses wherever it yields. */
+/** Runs a generator to completion, pausing at a yield when the turn's time budget is used up. */
 export async function inSteps<T>(work: Generator<undefined, T>): Promise<T> {
   for (let next = work.next(); ; next = work.next()) {
     if (next.done === true) return next.value;

@@ -1,27 +1,27 @@
-// What those hear who come later: files that clients have uploaded, for whoever unfolds graphs, and
-// plugins, for nannies that are only starting.
+// Makes sure that processes which start late miss nothing: the Python helper gets previously uploaded
+// files, and starting nannies get new plugins.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import type { UploadedFile } from "@acme/protocol";
 import { shellLimits } from "./limits.js";
 
-// Files that clients uploaded: whoever unfolds graphs beside the workers needs them too, those that
-// came before it was started included. Bounded; the oldest go first.
+// Files that clients have uploaded, kept for a Python helper that may start later. The total size is
+// limited, and the oldest files are evicted first.
 export class Uploads {
   readonly #files = new Map<string, UploadedFile>();
   readonly #onFile: Set<(file: UploadedFile) => void> = new Set();
   #bytes = 0;
 
-  /** All files there are, oldest first; later ones go to the listener. */
+  /** Returns the existing files, oldest first, and calls `onFile` for each later upload. */
   follow(onFile: (file: UploadedFile) => void): readonly UploadedFile[] {
     this.#onFile.add(onFile);
     return [...this.#files.values()];
   }
 
-  /** @param name - of the plugin that brought it */
+  /** Stores a file under the name of the plugin that uploaded it. */
   add(name: string, file: UploadedFile): void {
     this.drop(name);
-    // Never a view into what it was received with.
+    // Copy the bytes, so that the received message is not retained.
     const kept = { ...file, data: file.data.slice() };
     this.#files.set(name, kept);
     this.#bytes += kept.data.byteLength;
@@ -32,23 +32,23 @@ export class Uploads {
     for (const onFile of this.#onFile) onFile(kept);
   }
 
-  /** True if there was one. */
+  /** Removes a file, and returns whether it existed. */
   drop(name: string): boolean {
     this.#bytes -= this.#files.get(name)?.data.byteLength ?? 0;
     return this.#files.delete(name);
   }
 }
 
-// Nannies between their first word, when they are told the plugins, and their last, when they have
-// set these up: a plugin that comes meanwhile has to wait for them. They say both on one connection.
+// Tracks nannies that have received their plugins but not yet confirmed the setup, which they do on the
+// same connection. A plugin registered in between must wait for them.
 export class StartingNannies {
   readonly #starting = new Set<Promise<void>>();
 
-  /** Tells a nanny its plugins and waits until it has set them up. */
+  /** Sends a nanny its plugins, and waits until it has set them up. */
   async register(context: RpcContext, plugins: ReadonlyMap<string, Uint8Array>): Promise<RpcReply> {
     const connection = context.takeOver();
     connection.send({ status: "OK", "nanny-plugins": plugins });
-    // What it says does not matter, nor whether it had the time to say it.
+    // Any reply, or a closed connection, ends the wait.
     const started = connection.read().then(
       () => {},
       () => {},
@@ -60,7 +60,7 @@ export class StartingNannies {
     return null;
   }
 
-  /** Until no nanny is between its two words, or nobody waits any more. */
+  /** Waits until no nanny is starting, or the signal has been aborted. */
   async allStarted(signal: AbortSignal): Promise<void> {
     while (this.#starting.size > 0 && !signal.aborted) await Promise.all(this.#starting);
   }

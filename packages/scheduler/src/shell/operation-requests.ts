@@ -1,5 +1,6 @@
-// The ops by which people look after a cluster: reads from the view, questions to all workers, and
-// what only Python could do, refused by name. Changes become events; nothing is decided here.
+// Handlers for administrative requests, such as logs, profiles, plugins and dumps. They read the core's
+// view, query workers, or pass changes to the core. Requests that need Python inside the scheduler are
+// rejected with an explanation.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";
@@ -78,21 +79,21 @@ async function runFunction(
   const { functions, pickles } = shell;
   const { function: pickled } = request;
   if (pickled instanceof Uint8Array && pickles?.asksMonitorCount(pickled) === true) {
-    // Dask's way to begin a performance report, which then comes back as `last_count`.
+    // This is how Dask starts a performance report. The client later sends the result as `last_count`.
     return { status: "OK", result: await shell.recordings.begin(context) };
   }
   if (functions !== undefined) return functions.ask(request);
   throw new NeedsPythonError("run_on_scheduler", "run the function on the workers with client.run");
 }
 
-/** For a client that runs a task in its own process. */
+/** Returns a task's run spec, so that a client can run the task locally. */
 function runSpec({ state }: ShellContext, { key }: Request<"get_runspec">): RpcReply {
   const spec = view.runSpec(state, taskKey(key));
   if (spec === null) throw new PythonNamedError("KeyError", String(key));
   return spec;
 }
 
-/** dask's [level, line]. */
+/** Formats log entries as Dask's [level, line]. */
 function logLines(notices: ReturnType<typeof view.notices>): [string, string][] {
   return notices.map(({ atMs, level, text }) => {
     const name = level === "warn" ? "WARNING" : level.toUpperCase();
@@ -101,7 +102,7 @@ function logLines(notices: ReturnType<typeof view.notices>): [string, string][] 
   });
 }
 
-/** What runs now, of all workers or of those that run something of these keys. */
+/** Fetches call stacks from all Python workers, or from the workers running tasks for these keys. */
 async function callStack(
   shell: ShellContext,
   { keys }: Request<"call_stack">,
@@ -127,7 +128,7 @@ async function profile(
   request: Request<"profile">,
   { signal }: RpcContext,
 ): Promise<RpcReply> {
-  // Of this process Python's profiler knows nothing.
+  // The scheduler is not a Python process, so it has no Dask profile.
   if (request.scheduler === true) return noProfile();
   const { start = null, stop = null, key = null, server = false, workers } = request;
   const profiles = await broadcast(
@@ -138,7 +139,7 @@ async function profile(
   return request.merge_workers === false ? profiles : mergeProfiles([...profiles.values()]);
 }
 
-/** A page, as text, that the client writes into its file. */
+/** Returns the report's HTML, which the client writes to a file. */
 async function performanceReport(
   shell: ShellContext,
   { start = 0, last_count: recording = 0, code = "" }: Request<"performance_report">,
@@ -158,7 +159,7 @@ function workerLogs(
   return broadcast(request, recipients, { pool: shell.pool, signal, onError: "raise" });
 }
 
-/** From the first question on, what ends is recorded. */
+/** Returns task stream records. Recording starts with the first request. */
 async function taskStream(
   shell: ShellContext,
   { start, stop, count, start_index: startIndex }: Request<"get_task_stream">,
@@ -172,8 +173,8 @@ async function taskStream(
   return inTurns(() => view.taskStream(shell.state, query), context.signal);
 }
 
-// Has workers measure their disk, their memory and the way between them, and takes averages.
-// Corresponds to benchmark_hardware of dask's Scheduler; only Python's workers know how.
+// Averages the workers' disk, memory and network benchmarks, like Dask's benchmark_hardware. Only Python
+// workers support them.
 async function benchmarkHardware(shell: ShellContext, signal: AbortSignal): Promise<RpcReply> {
   const { pool } = shell;
   const addresses = pythonWorkers(shell);
@@ -194,7 +195,7 @@ async function benchmarkHardware(shell: ShellContext, signal: AbortSignal): Prom
   };
 }
 
-/** Neighbours in the list are often on one machine, so it is shuffled first. */
+/** Pairs workers at random, because neighbors in the list are often on the same machine. */
 function pairsOf(addresses: readonly string[]): [string, string][] {
   const left = [...addresses];
   const pairs: [string, string][] = [];
@@ -206,7 +207,7 @@ function pairsOf(addresses: readonly string[]): [string, string][] {
   return pairs;
 }
 
-/** {size: mean} of many {size: value}. */
+/** Averages several {size: value} maps into {size: mean}. */
 function averages(measured: readonly WireValue[]): Map<string, number> {
   const values = new Map<string, number[]>();
   for (const one of measured) {

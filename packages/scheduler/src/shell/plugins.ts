@@ -1,6 +1,6 @@
-// Plugins of Python's workers and nannies: the core remembers them, this file gives them to those
-// that are there. Plugins of the scheduler itself would be Python in here and are refused, but for
-// those by which a client uploads files or has packages installed.
+// Sends plugins to the connected Python workers and nannies, while the core stores them for later ones.
+// Scheduler plugins would need Python in this process and are rejected, except those that upload files or
+// install packages.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { broadcast, workersThatAnswer } from "./forward.js";
@@ -10,7 +10,7 @@ import { park, type Request, type ShellContext } from "./shell-context.js";
 type Adding = Request<"register_worker_plugin" | "register_nanny_plugin">;
 type Dropping = Request<"unregister_worker_plugin" | "unregister_nanny_plugin">;
 
-/** → {worker: reply}; empty if one of that name was there and may stay. */
+/** Registers a plugin and returns {worker: reply}, which is empty for an idempotent repeat. */
 export async function addPlugin(
   shell: ShellContext,
   request: Adding,
@@ -22,7 +22,7 @@ export async function addPlugin(
   if (request.op === "register_worker_plugin") {
     return tell(shell, { op: "plugin-add", plugin, name }, context);
   }
-  // One that was told of the plugins before this one came must be there to hear of it.
+  // Nannies that are still starting got the old plugin list, so wait until they can receive this one.
   await shell.nannies.allStarted(context.signal);
   return tell(shell, { op: "plugin_add", plugin, name }, context, true);
 }
@@ -50,8 +50,8 @@ function tell(
 }
 
 /**
- * A file is kept for those who unfold graphs, since these may name what is in it; what is meant for
- * the workers goes there.
+ * Handles the supported scheduler plugins. An uploaded file is kept for materializing graphs, which may
+ * import it. A plugin that only acts on workers becomes a worker or nanny plugin.
  */
 export async function addSchedulerPlugin(
   shell: ShellContext,
@@ -80,7 +80,7 @@ export async function addSchedulerPlugin(
   return firstFailure(await addPlugin(shell, adding, context));
 }
 
-/** What a worker said of a plugin that failed there, in the form that dask's client raises. */
+/** Returns the first error among the workers' replies, in a form that Dask's client raises, or null. */
 function firstFailure(replies: RpcReply): RpcReply {
   if (!(replies instanceof Map)) return null;
   for (const reply of replies.values()) {

@@ -1,6 +1,5 @@
-// Samples of what workers were doing, as trees of calls: those of many workers become one, and get the form
-// that pages draw. Knows nothing of what was sampled. Corresponds to merge and create of
-// distributed/profile.py.
+// Merges the workers' profile trees, and converts them to the dashboard's format. Corresponds to merge and
+// create in distributed/profile.py.
 
 import type { WireValue } from "@acme/protocol";
 import type { ProfileNode } from "@acme/protocol/dashboard";
@@ -25,7 +24,7 @@ export const noProfile = (): Tree =>
     ],
   ]);
 
-/** One tree of all; what is no tree is left out. */
+/** Merges profiles into one tree, ignoring invalid values. */
 export function mergeProfiles(profiles: readonly WireValue[]): Tree {
   const trees = profiles.filter((one) => one instanceof Map) as Tree[];
   return trees.length === 0 ? noProfile() : merged(trees, 0);
@@ -53,7 +52,7 @@ function merged(trees: readonly Tree[], depth: number): Tree {
   ]);
 }
 
-/** Without calls that took next to no part of the samples; the largest first. */
+/** Converts a tree for the dashboard, omitting negligible calls and sorting the largest first. */
 export function profileNode(tree: Tree): ProfileNode {
   return nodeOf(tree, Number(tree.get("count")) * shellLimits.profileShare);
 }

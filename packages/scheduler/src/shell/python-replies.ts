@@ -1,5 +1,5 @@
-// How an error reaches a client of Python: as an exception that it can raise. Ours get the plain
-// form, which carries code and stack. Which exception an error is, its maker says.
+// Encodes errors for replies. Python clients get a pickled exception, whose class comes from the error's
+// `raises` field or code. acme clients get a plain error with code and stack.
 import type { Connection, RpcReply } from "@acme/comm";
 import {
   AcmeError,
@@ -13,7 +13,7 @@ import {
 } from "@acme/protocol";
 import type { PythonPickles } from "./python-side.js";
 
-/** What Python would have to do inside the scheduler, and what to do instead. */
+/** Thrown when a request needs Python inside the scheduler. The message suggests an alternative. */
 export class NeedsPythonError extends AcmeError {
   readonly code = "NEEDS_PYTHON";
   readonly raises = "NotImplementedError";
@@ -23,7 +23,7 @@ export class NeedsPythonError extends AcmeError {
   }
 }
 
-/** An error that dask's scheduler makes too, by the name of its exception. */
+/** An error that Dask's scheduler also raises, with the name of its Python exception. */
 export class PythonNamedError extends AcmeError {
   readonly code = "REQUEST_REFUSED";
   readonly raises: PythonException;
@@ -34,7 +34,7 @@ export class PythonNamedError extends AcmeError {
   }
 }
 
-/** For `serve`: an error in the form that its reader raises it. */
+/** Returns the error encoder for `serve`, which chooses the format that each peer can raise. */
 export function errorEncoder(
   pickles: PythonPickles | undefined,
 ): (error: unknown, peer: Connection) => Serialized | Pickled {
@@ -46,7 +46,7 @@ export function errorEncoder(
   };
 }
 
-/** What a Python worker raised at a request that was passed on to it: its asker gets that itself. */
+/** Returns the exception that a Python worker raised for a forwarded request, to pass on unchanged. */
 function raisedElsewhere(error: unknown): Serialized | Pickled | undefined {
   const { cause } = error as { cause?: unknown };
   if (!isAcmeError(cause, "RPC_FAILED")) return undefined;
@@ -78,7 +78,7 @@ export function pythonName(error: unknown): PythonException {
   return (isAcmeError(error) ? byCode.get(error.code) : undefined) ?? "RuntimeError";
 }
 
-/** The answer with its `exception` as Python has it; an answer without one as it is. */
+/** Converts a reply's `exception` to a pickle. Other replies are returned unchanged. */
 export function forPython<Reply extends RpcReply>(
   reply: Reply,
   exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined,

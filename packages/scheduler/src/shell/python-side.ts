@@ -1,5 +1,5 @@
-// What the shell has Python's values done with, by somebody who knows pickle: this package does not.
-// Only types; a scheduler without it serves our own peers alone and tells the others so.
+// Interfaces through which the shell handles pickles and calls Python. The implementations are injected.
+// Without them, the scheduler serves acme peers, and rejects requests that need Python.
 
 import type { RpcPool, RpcReply } from "@acme/comm";
 import type {
@@ -19,68 +19,68 @@ import type { Uploads } from "./newcomers.js";
 export interface PythonPickles {
   /** The pickle of a builtin exception with one argument. */
   exception(name: string, message: string): Uint8Array;
-  /** The same as error replies hold it. */
+  /** Like `exception`, but wrapped as the payload of an error reply. */
   exceptionPayload(name: string, message: string): Serialized;
-  /** Whether a function for the scheduler only asks what `performance_report` begins with. */
+  /** Recognizes the function that Dask runs on the scheduler to start a performance report. */
   asksMonitorCount(pickled: Uint8Array): boolean;
-  /** The wish of one of dask's own progress bars; null: it is some other function. */
+  /** Extracts the request of a Dask progress bar, or returns null for any other function. */
   progressWish(setup: Uint8Array): ProgressWish | null;
-  /** The file of a plugin that only uploads one; null: it is some other plugin. */
+  /** Extracts the file from an upload plugin, or returns null for any other plugin. */
   uploadedFile(plugin: Uint8Array): UploadedFile | null;
-  /** What one brings to the workers that has no other purpose; null: it is some other plugin. */
+  /** Converts a scheduler plugin that only acts on workers, or returns null for any other plugin. */
   spreadPlugin(plugin: Uint8Array): SpreadPlugin | null;
 }
 
-/** What a scheduler hands on. */
+/** The services that the scheduler provides to its Python side. */
 export interface PythonSideParts {
   readonly pool: RpcPool;
-  /** Files of clients, which graphs may need when they are unfolded. */
+  /** Uploaded files, which materializing a graph may need to import. */
   readonly uploads: Uploads;
   /** Addresses of the workers that run Python. */
   readonly pythonWorkers: () => readonly string[];
-  /** Of the scheduler, once it listens. */
+  /** Returns the scheduler's id and address. Only valid once it is listening. */
   readonly about: () => { readonly id: string; readonly address: string };
 }
 
-/** Runs what Python programs send to the scheduler as functions, in a process beside it. */
+/** Runs the functions that Python clients send to the scheduler, in a separate process. */
 export interface PythonFunctions {
-  /** The reply to `run_function`, or to a request for which a function has brought a handler. */
+  /** Answers `run_function`, or a request whose handler such a function has registered. */
   ask(message: object): Promise<RpcReply>;
-  /** @param onHandler - hears of each request that functions have made answerable, again and again */
+  /** @param onHandler - called with each op that a function has registered, possibly more than once */
   follow(onHandler: (op: string) => void): void;
 }
 
-/** Who is asked: a worker, or null: the process beside the scheduler. */
+/** The worker that materializes a graph, or null for the helper process. */
 type Unfolder = WorkerAddress | null;
 
 export interface UnfoldOrder {
   readonly messages: readonly UpdateGraph[];
   readonly at: Unfolder;
-  /** With their large buffers; else Python is told their sizes only. */
+  /** True to send the graphs' large buffers. Otherwise Python only receives their sizes. */
   readonly isWhole: boolean;
 }
 
-/** Asks those whom the core has chosen; every failure to answer rejects with an AcmeError. */
+/** Sends work to the Python process that the core has chosen. Failures reject with an AcmeError. */
 export interface PythonSide {
   readonly settings: PythonSettings;
   /**
-   * What can be read from the message at once; null: it takes Python, for which long texts in the
-   * message become buffers of it.
+   * Materializes a simple graph locally, or returns null if that needs Python. As a side effect, long
+   * strings in the message are moved into separate buffers.
    */
   quick(message: UpdateGraph): UnfoldedGraph | null;
-  /** Of as many graphs as Python has come to; none: it needs the large buffers of the first. */
+  /** Returns results for as many graphs as Python completed. Empty if the first needs its large buffers. */
   unfold(order: UnfoldOrder, signal: AbortSignal): Promise<(UnfoldedGraph | UnfoldFailure)[]>;
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,
     signal: AbortSignal,
   ): Promise<PlacedShuffle | { error: string }>;
-  /** Release of dask of the process beside the scheduler, which is started if need be. */
+  /** Returns the helper's Dask version, starting the helper if necessary. */
   helperDask(): Promise<string>;
   readonly functions: PythonFunctions;
-  /** For every Python worker, by name. */
+  /** The plugins that every Python worker receives, by name. */
   readonly workerPlugins: ReadonlyMap<string, Uint8Array>;
-  /** An error of the scheduler's own, by the fields of its payload, as Python's pickle of one. */
+  /** Pickles a scheduler error, given the fields of its payload. */
   exception(fields: PayloadHeader): Uint8Array;
   close(): Promise<void>;
 }

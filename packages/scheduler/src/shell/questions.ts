@@ -1,5 +1,5 @@
-// Has done what only Python can do, by those whom the core has chosen, and tells it what came of it.
-// Decides neither who is asked nor how often.
+// Sends the core's "questions" (graphs to materialize and shuffles to plan) to the Python process that it
+// has chosen, and posts the outcomes back as events.
 import { isAcmeError, type WorkerAddress } from "@acme/protocol";
 import type { QuestionOrder, SchedulerEvent } from "../core/index.js";
 import type { PythonSide } from "./python-side.js";
@@ -24,7 +24,7 @@ export class Questions {
     this.#post(event);
   }
 
-  /** Nobody wants the answer any more. */
+  /** Cancels a question whose answer is no longer needed. */
   abandon(questionId: number): void {
     this.#open.get(questionId)?.abort();
     this.#open.delete(questionId);

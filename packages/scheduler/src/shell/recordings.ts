@@ -1,22 +1,22 @@
-// Who records a performance report now. Meanwhile workers are asked for samples again and again, since those
-// stop taking them soon after the last question. What a report tells is not known here.
+// Tracks the performance reports being recorded. While any is active, workers are asked for profiles
+// periodically, because they stop sampling soon after the last request.
 import type { RpcContext } from "@acme/comm";
 import { shellLimits } from "./limits.js";
 import { PythonNamedError } from "./python-replies.js";
 
 export class Recordings {
   readonly #ask: () => Promise<unknown>;
-  /** When each began, milliseconds since the epoch. */
+  /** The start of each recording, in milliseconds since the epoch. */
   readonly #startMs = new Map<number, number>();
   #last = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param ask - has workers take samples for a while */
+  /** @param ask - makes the workers profile for a while */
   constructor(ask: () => Promise<unknown>) {
     this.#ask = ask;
   }
 
-  /** @returns its number, once samples are taken; it ends with the connection at the latest */
+  /** Starts a recording, and returns its id once profiling is on. It ends if the connection closes. */
   async begin({ signal }: RpcContext): Promise<number> {
     if (this.#startMs.size >= shellLimits.recordings) {
       const why = `${shellLimits.recordings} performance reports are being recorded already`;
@@ -32,7 +32,7 @@ export class Recordings {
     return recording;
   }
 
-  /** @returns when it began, by the clock of this process; undefined: it is not known, or over */
+  /** Ends a recording. Returns its start time on this machine's clock, or undefined if it is not active. */
   end(recording: number): number | undefined {
     const startMs = this.#startMs.get(recording);
     this.#startMs.delete(recording);

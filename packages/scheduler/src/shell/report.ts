@@ -1,5 +1,5 @@
-// A report: the dashboard's page in one file that opens anywhere, without a scheduler and without a network.
-// Puts together what it tells, and the page around it. What people wrote stays text in it.
+// Builds a performance report: the dashboard and its data in one HTML file that needs neither a scheduler
+// nor a network. User-supplied text is escaped.
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -19,14 +19,14 @@ import { type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 import { inSteps } from "./long-replies.js";
 
-/** What the state does not tell. */
+/** The parts of a recording that do not come from the core's state. */
 export interface RecordingParts extends Pick<Recording, "title" | "startMs" | "code"> {
   readonly loop: Status["loop"];
   readonly workers: readonly WorkerDetails[];
   readonly profile: Profile;
 }
 
-/** What happened from `startMs` on until now; made a little in each turn. */
+/** Collects the data from `startMs` until now, over several turns of the event loop. */
 export async function recordingOf(
   state: SchedulerState,
   { loop, ...parts }: RecordingParts,
@@ -58,7 +58,7 @@ export async function recordingOf(
   };
 }
 
-/** Each takes a look through all transitions that are remembered. */
+/** Yields after each task, because its details require a scan of the whole transition log. */
 function* detailsOf(
   state: SchedulerState,
   failures: readonly Failure[],
@@ -71,7 +71,7 @@ function* detailsOf(
   return found;
 }
 
-/** Its parts as text. */
+/** Encodes a timeline's parts as base64. */
 export function writtenTimeline(timeline: view.TimelineView): Timeline {
   const { parts, growing, running, ...rest } = timeline;
   const written = (one: typeof parts): TimelinePart[] =>
@@ -85,11 +85,11 @@ export function writtenTimeline(timeline: view.TimelineView): Timeline {
 
 const require = createRequire(import.meta.url);
 
-/** A file of the dashboard's page. */
+/** Reads one of the dashboard's built files. */
 export const dashboardFile = (name: string): string =>
   readFileSync(join(dirname(require.resolve("@acme/dashboard/page/index.html")), name), "utf8");
 
-/** One HTML file that shows the recording, made a little in each turn: a long run has megabytes. */
+/** Renders a recording as HTML over several turns, because it can be megabytes long. */
 export async function reportInSteps(recording: Recording): Promise<string> {
   return filledPage(
     dashboardFile("recording.html"),
@@ -98,7 +98,7 @@ export async function reportInSteps(recording: Recording): Promise<string> {
   );
 }
 
-/** Text that is added to text is copied only once, when it is sent. */
+/** Builds the JSON by concatenation, which is cheap because V8 only copies the string when it is sent. */
 function* dataIn({ timeline, ...others }: Recording): Generator<undefined, string> {
   const { parts, ...frame } = timeline;
   let data = `{"timeline":${pageJson(frame).slice(0, -1)},"parts":[`;

@@ -1,5 +1,5 @@
-// One handler per op of the scheduler: reads answer from the view, changes become events and wait
-// for the core, and what moves bytes is passed on. No handler writes state.
+// The scheduler's RPC handlers, one per op. Reads are answered from the view, changes are posted to the
+// core as events, and data transfers are forwarded to workers. No handler modifies the state directly.
 import type { RpcContext, RpcHandler, RpcReply } from "@acme/comm";
 import {
   type ClientId,
@@ -108,7 +108,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
   );
 }
 
-/** Also what functions of Python programs bring along, never in place of our own; without what is blocked. */
+/** Disables blocked ops, and adds handlers that Python functions register. Built-in ops take precedence. */
 function withBrought(
   { functions, blockedOps }: ShellContext,
   handlers: Map<string, RpcHandler>,
@@ -126,14 +126,14 @@ function withBrought(
   return handlers;
 }
 
-/** What the extensions are asked changes state or waits: all of it is the core's. */
+/** Routes all extension requests to the core, because they may change state or block. */
 function extensions<H>(core: H): { [O in ExtensionRequest["op"]]: H } {
   return Object.fromEntries(extensionOps.map((op) => [op, core])) as {
     [O in ExtensionRequest["op"]]: H;
   };
 }
 
-/** Whoever moves values asks about few keys, and does not wait in line for the answer. */
+/** Answers a query about few keys at once, so that data transfers do not queue behind long replies. */
 function aboutKeys(
   keys: readonly WireKey[] | undefined,
   make: () => RpcReply,
@@ -143,7 +143,7 @@ function aboutKeys(
   return isShort ? make() : inTurns(make, signal);
 }
 
-/** dask's clients take it that there always is a dashboard, and fail to show themselves without. */
+/** Reports port 0 to Dask clients if there is no dashboard, because their repr fails without one. */
 function whereaboutsFor(shell: ShellContext, { connection }: RpcContext): view.Whereabouts {
   const where = shell.whereabouts();
   if (connection.isAcmePeer || where.services?.dashboard !== undefined) return where;
@@ -158,7 +158,7 @@ function typed(handle: Handler<Op>): RpcHandler {
   };
 }
 
-/** What dask's peers read when they say nothing: values of our own kind have to be converted. */
+/** The default serializers for Dask peers. They make acme workers convert their values. */
 const daskSerializers = ["dask", "pickle"];
 
 async function gatherReply(
@@ -192,7 +192,7 @@ async function scatter(
     values.set(taskKey(wire), value);
     sizes.set(taskKey(wire), value.nbytes);
   }
-  // Before anything waits for the answer: it may be no duration at all.
+  // Parse the timeout before registering the request, because parsing can throw.
   const timeoutMs = durationMs(request.timeout);
   const requestId = shell.replies.next();
   shell.scattered.hold(requestId, values);
@@ -213,7 +213,7 @@ async function scatter(
 function getMetadata(shell: ShellContext, request: Request<"get_metadata">): RpcReply {
   const value = view.getMetadata(shell.state, request.keys);
   if (value !== undefined) return value as RpcReply;
-  // dask's client says so, by the name of an enum, where its user gave no default.
+  // Dask's client sends the enum name "no_default" if the user gave no default.
   if (request.default !== "no_default") return (request.default ?? null) as RpcReply;
   const { keys } = request;
   const isMissing = (at: number) =>
@@ -252,7 +252,7 @@ function broadcastTo(
   return broadcast(msg, recipients, { pool, signal, onError, timeoutMs });
 }
 
-/** Only to its own workers and their nannies: a scheduler is no way into other networks. */
+/** Resolves only registered workers and nannies, so that `proxy` cannot reach arbitrary hosts. */
 function knownAddress(shell: ShellContext, name: string): string {
   const { workers } = shell.state;
   const [worker] = view.named(shell.state, [name]);
@@ -269,8 +269,8 @@ function terminate(shell: ShellContext, hasSuccessor: boolean): RpcReply {
   return "OK";
 }
 
-// How a connection becomes the stream of a worker or a client: the registration waits for the
-// core, its reply is the first thing on the link, then the connection is a stream.
+// A registration waits for the core's reply, which is sent first. The connection then becomes the stream of
+// the worker or client.
 function registerWorker(
   shell: ShellContext,
   registration: Request<"register-worker">,

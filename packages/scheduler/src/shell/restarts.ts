@@ -1,22 +1,22 @@
-// When a scheduler that died is started again, and when that is given up. Starts nothing itself, and
-// loads nothing: it is also part of the small process that watches a scheduler's.
+// Decides when to restart a crashed scheduler, and when to give up. This file has no imports, because the
+// small supervisor process also uses it.
 
 export const restartLimits = Object.freeze({
   /**
-   * So often within this time. More than what a person or a bad hour of a machine does to it, and few
-   * enough that a scheduler which dies of its work each time ends within minutes.
+   * The most restarts within `withinMs`. This tolerates manual kills and temporary machine trouble, but
+   * stops a scheduler within minutes if its workload keeps crashing it.
    */
   restarts: 12,
   withinMs: 600_000,
-  /** From one start to the next at least: what the last one had may take a moment to be free. */
+  /** The minimum time between starts, since the old scheduler's resources may not be free at once. */
   apartMs: 500,
 });
 
-/** The starts of one scheduler. */
+/** Tracks the recent restarts of one scheduler. */
 export class Restarts {
   #atMs: number[] = [];
 
-  /** @returns how long to wait before it is started again; null: it has died too often */
+  /** Records a crash. Returns the delay before restarting, or null if there were too many crashes. */
   next(nowMs: number): number | null {
     const { restarts, withinMs, apartMs } = restartLimits;
     this.#atMs = this.#atMs.filter((atMs) => nowMs - atMs < withinMs);

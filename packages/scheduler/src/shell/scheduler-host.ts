@@ -1,6 +1,6 @@
-// Runs a scheduler in a thread of its own, so that a busy program does not stall it and its heap
-// may be larger than Node's default. When the thread dies, another one takes its place. All schedulers of
-// users begin here, so that dask's configuration holds for each. Knows nothing of what a scheduler does.
+// Runs a scheduler in its own thread, so that a busy program cannot stall it and its heap can exceed Node's
+// default. A crashed thread is restarted. Every user-facing scheduler starts here, so this is also where
+// Dask's configuration is applied.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
@@ -16,7 +16,7 @@ import type {
   ToSchedulerThread,
 } from "./scheduler-thread.js";
 
-/** The scheduler's thread could not be started, or ended before it listened. */
+/** Thrown when the scheduler's thread cannot start, or exits before it listens. */
 export class SchedulerStartError extends AcmeError {
   readonly code = "SCHEDULER_START_FAILED";
 }
@@ -24,15 +24,15 @@ export class SchedulerStartError extends AcmeError {
 /** How to run a scheduler in a thread. */
 export interface HostedSchedulerOptions extends SchedulerServerOptions {
   /**
-   * true (default): a scheduler whose thread dies, of a full heap or a mistake, is started again at the same
-   * addresses. It knows nothing; workers and clients find it and tell it what they have. false: it ends.
+   * Whether to restart the scheduler at the same addresses if its thread dies, for example of a full heap.
+   * Default: true. Workers and clients reconnect and rebuild its state.
    */
   restarts?: boolean | undefined;
 }
 
 /** A scheduler in a thread of this process. */
 export interface HostedScheduler extends SchedulerServer {
-  /** The process may end although the scheduler runs; the thread ends with it. */
+  /** Lets the process exit while the scheduler is running, which also ends its thread. */
   unref(): void;
 }
 
@@ -43,10 +43,11 @@ entry.pathname = entry.pathname.replace(/\/src\/shell\/([^/]+)$/, "/dist/bundle/
 /**
  * Starts a scheduler in its own thread.
  *
- * @param options - as for `startScheduler`; plain data. What they leave open, dask's settings
- *   `distributed.scheduler` may say
- * @param onLog - takes the lines of its log in place of standard error
- * @throws SchedulerStartError with the cause, such as an address that is taken; ConfigError
+ * @param options - as for `startScheduler`, and plain data only. Omitted options are read from Dask's
+ *   `distributed.scheduler` configuration.
+ * @param onLog - receives log records instead of stderr
+ * @throws SchedulerStartError with the cause, such as an address that is in use
+ * @throws ConfigError
  * @example
  * ```ts
  * const scheduler = await hostScheduler({ listen: ["tcp://127.0.0.1:0"] });
@@ -72,7 +73,7 @@ export async function hostScheduler(
   const life = new Life(first, restarts ? start : null);
   const { id, address, addresses, httpPort, httpHost, httpToken, place } = first.listening;
   return {
-    // The token is for who asks for it, not for logs.
+    // Keep the token out of the output if this object is logged.
     [Symbol.for("nodejs.util.inspect.custom")]: () => `Scheduler <${addresses.join(", ")}>`,
     id,
     address,
@@ -114,7 +115,7 @@ function startThread(
     const over = (what: SchedulerEnd) => {
       if (isOver) return;
       isOver = true;
-      // Nothing that is still open in there may keep the process alive.
+      // Terminate the thread, so that its open handles cannot keep the process alive.
       void thread.terminate().then(() => end(what));
     };
     const fail = (cause: unknown) => {
@@ -128,7 +129,7 @@ function startThread(
       if (message.type === "log") onLog?.(message.record);
       else if (message.type === "start-failed") fail(message.error);
       else if (message.type === "listening") resolve({ thread, listening: message, ended });
-      // Not all is the scheduler's: node under `--watch` and preloaded modules use the port too.
+      // Ignore other messages, because `node --watch` and preloaded modules also use this port.
       else if (message.type === "ended") over(endOf(message));
     });
   });
@@ -142,12 +143,12 @@ function endOf({
   return { reason, locksAreHeld, ...(failed && { error: new Error(reason) }) };
 }
 
-/** One scheduler for those who use it, whatever becomes of its threads. */
+/** Presents a sequence of restarted threads as a single scheduler. */
 class Life {
   readonly ended: Promise<SchedulerEnd>;
   readonly #again: StartAgain | null;
   readonly #restarts = new Restarts();
-  /** Null while there is none: one has died, and the next one does not listen yet. */
+  /** The current thread, or null during a restart. */
   #now: RunningThread | null;
   #closing: ToSchedulerThread | undefined;
   #keepsAlive = true;
@@ -187,13 +188,13 @@ class Life {
     return end;
   }
 
-  /** @returns how it ended, also if it never began */
+  /** Waits for a restarted thread to end or to fail at startup, and returns the outcome. */
   async #next(starting: Promise<RunningThread>): Promise<SchedulerEnd> {
     try {
       const next = await starting;
       this.#now = next;
       if (!this.#keepsAlive) next.thread.unref();
-      // Whoever closed it meanwhile could not tell this one.
+      // Forward a close request that arrived during the restart.
       if (this.#closing !== undefined) next.thread.postMessage(this.#closing);
       return await next.ended;
     } catch (error) {
@@ -206,11 +207,10 @@ const heapShare = 0.5;
 const heapMbMin = 512;
 
 /**
- * How large the heap of a scheduler's thread may grow: a share of what this process may use, since
+ * Returns the heap limit of a scheduler's thread, in MiB. It is a share of the available memory, because
  * Node's default is meant for small programs.
  *
- * @param bytes - memory of the machine, or of the job
- * @returns MiB
+ * @param bytes - the memory of the machine or batch job
  */
 export function schedulerHeapMb(bytes: number = machineMemoryBytes()): number {
   return Math.max(heapMbMin, Math.floor((bytes * heapShare) / 2 ** 20));

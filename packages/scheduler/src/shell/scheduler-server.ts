@@ -50,44 +50,44 @@ import { Feeds, WorkerWatch } from "./watchers.js";
 export interface SchedulerServerOptions {
   /** Addresses to listen on, such as `"tcp://127.0.0.1:0"`; the first is the one advertised. */
   listen?: readonly string[] | undefined;
-  /** Takes a free port where the one of an address is taken. Default: false, it does not start. */
+  /** If true, a free port is used when the requested one is in use. By default, startup fails. */
   movesIfTaken?: boolean | undefined;
   security?: Security | undefined;
   /**
-   * `host:port` of the HTTP server; null, the default: none. `127.0.0.1:0` costs next to nothing: its code
-   * is loaded when somebody connects.
+   * The HTTP server's `host:port`, or null (the default) for no server. Enabling it costs almost nothing,
+   * because its code is only loaded on the first connection.
    */
   httpAddress?: string | null | undefined;
-  /** Opens all pages but `/health`; default: a random one, see {@link SchedulerServer}. */
+  /** The token for all pages except `/health`. Random by default; see {@link SchedulerServer}. */
   httpToken?: string | undefined;
   logLevel?: LogLevel | undefined;
   /** Check the whole state after every step; slow. */
   validate?: boolean | undefined;
-  /** Stop when nothing happened for this long; null or 0: never. */
+  /** Shut down after being idle for this long. Null or 0 disables this. */
   idleTimeoutMs?: number | null | undefined;
   core?: Partial<SchedulerOptions> | undefined;
-  /** Requests that nobody may make, by name (dask's `blocked-handlers`). */
+  /** The ops to reject (Dask's `blocked-handlers`). */
   blockedOps?: readonly string[] | undefined;
   /**
-   * Python that unfolds the graphs of Python clients, in a process beside the scheduler: a path or
-   * command. Default: `python3`, and only while no Python worker is connected. null: none.
+   * The Python path or command for the helper process that materializes Dask graphs. By default, `python3`
+   * is used while no Python worker is connected. Null disables the helper.
    */
   python?: string | null | undefined;
   /** @deprecated Has no effect. */
   warmsUp?: boolean | undefined;
 }
 
-/** What is put into a scheduler by who starts it; no data, so it cannot cross to a thread. */
+/** Injected dependencies. Unlike the options, they are not plain data and cannot be sent to a thread. */
 interface SchedulerParts {
-  /** Unfolds the graphs of Python clients; without it they are refused. */
+  /** Materializes the graphs of Python clients. Without it, those graphs are rejected. */
   readonly pythonSide?: MakePythonSide | undefined;
-  /** Reads and writes the few pickles that a scheduler has to do with. */
+  /** Reads and writes the few pickles that the scheduler itself must understand. */
   readonly pickles?: PythonPickles | undefined;
-  /** Takes the lines of its log in place of standard error. */
+  /** Receives log records instead of stderr. */
   readonly onLog?: ((record: LogRecord) => void) | undefined;
 }
 
-/** Where a scheduler listens, with the ports that it was given. */
+/** The addresses that a scheduler listens on, with the actual port numbers. */
 export type SchedulerPlace = Pick<
   SchedulerServerOptions,
   "listen" | "httpAddress" | "movesIfTaken"
@@ -96,13 +96,13 @@ export type SchedulerPlace = Pick<
 /** Why a scheduler ended. */
 export interface SchedulerEnd {
   reason: string;
-  /** Set when it ended because of a mistake in the program. */
+  /** Set if the scheduler ended because of an internal error. */
   error?: unknown;
-  /** Clients that may stay had locks then, which the next scheduler must not give to others. */
+  /** True if clients that may reconnect held locks, which the next scheduler must respect. */
   locksAreHeld?: boolean;
 }
 
-/** A scheduler that listens. */
+/** A running scheduler. */
 export interface SchedulerServer {
   readonly id: string;
   /** Where workers and clients connect. */
@@ -110,23 +110,23 @@ export interface SchedulerServer {
   readonly addresses: readonly string[];
   /** Port of the HTTP server (`/health`, `/status`, `/metrics`), or null. */
   readonly httpPort: number | null;
-  /** Address that it listens on, or null: nowhere else is that port known to be ours. */
+  /** The HTTP server's IP address, or null. On other addresses, another program may have that port. */
   readonly httpHost: string | null;
-  /** What opens its pages; secret. */
+  /** The secret token for the HTTP pages. */
   readonly httpToken: string;
-  /** Options of another one that takes its place, where all who know this one find it. */
+  /** The options with which a replacement listens at the same addresses. */
   readonly place: SchedulerPlace;
-  /** Resolves when it has ended, whoever asked for it. */
+  /** Resolves when the scheduler has ended, for any reason. */
   readonly ended: Promise<SchedulerEnd>;
-  /** @param options - `mayReturn`: clients go on looking for it, as for one that was killed */
+  /** Shuts down. With `mayReturn`, clients keep trying to reconnect, as they do after a crash. */
   close(reason?: string, options?: { readonly mayReturn?: boolean }): Promise<void>;
 }
 
 /**
  * Starts a scheduler in this thread.
  *
- * @param options - addresses, security, limits of the core
- * @param parts - what not every scheduler has
+ * @param options - addresses, security and core settings
+ * @param parts - optional Python support and log handler
  * @throws ListenError if an address cannot be listened on
  * @example
  * ```ts
@@ -143,7 +143,7 @@ export async function startScheduler(
   try {
     await server.start();
   } catch (error) {
-    // Whatever was opened before would keep the process alive.
+    // Close any listeners that were already opened, or they would keep the process alive.
     await server.close("the scheduler could not start");
     throw error;
   }
@@ -171,13 +171,13 @@ class RunningScheduler implements SchedulerServer {
   readonly #connections = new Set<Connection>();
   readonly #onLog = limitRate<CommLogEntry>({
     write: (entry) => {
-      // At the end all that waits is refused, which is no news.
+      // Pending requests are expected to fail during shutdown.
       const isExpected = this.#closing !== undefined && entry.event === "request-failed";
       if (!isExpected) logComm(this.#logger, entry);
     },
     sumUp: (event, message) => this.#logger.warn({ event }, message),
   });
-  /** What peers can cause as often as they like is limited too; who comes and goes is not. */
+  /** Warnings are rate-limited, since peers can trigger them at will. Other core log entries are not. */
   readonly #warn = limitRate<LogEntry>({
     write: (entry) => logCore(this.#logger, entry),
     sumUp: (event, message) => this.#logger.warn({ event }, message),
@@ -231,7 +231,7 @@ class RunningScheduler implements SchedulerServer {
     this.#feeds = new Feeds(post);
   }
 
-  /** The token is for who asks for it, not for logs. */
+  /** Keeps the token out of the output if this object is logged. */
   [Symbol.for("nodejs.util.inspect.custom")](): string {
     return `Scheduler <${this.addresses.join(", ")}>`;
   }
@@ -343,7 +343,7 @@ class RunningScheduler implements SchedulerServer {
     return out;
   }
 
-  /** Now and then the core is told how much it has worked, which it cannot measure itself. */
+  /** Periodically adds an event with the core's busy time, which the core cannot measure itself. */
   #measured(events: readonly SchedulerEvent[], nowMs: number): readonly SchedulerEvent[] {
     if (nowMs - this.#measuredMs < shellLimits.measureMs) return events;
     this.#measuredMs = nowMs;
@@ -401,7 +401,7 @@ class RunningScheduler implements SchedulerServer {
     this.#closing ??= this.#shutDown({ reason, error }, "everybody");
   }
 
-  /** @param whoWaits - for another scheduler; all others end with this one */
+  /** @param whoWaits - the peers that should wait for a new scheduler. The others are told to close. */
   async #shutDown(end: SchedulerEnd, whoWaits: "nobody" | "clients" | "everybody"): Promise<void> {
     this.#unwatch();
     this.#questions.close();

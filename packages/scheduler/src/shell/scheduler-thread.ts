@@ -1,5 +1,5 @@
-// Entry of the thread that hosts a scheduler: starts it with the options of its maker and says
-// where it listens. The only room that talks to the parent thread.
+// The entry point of a scheduler's thread. It starts the scheduler with the host's options, and reports its
+// addresses, log and exit. No other file communicates with the parent thread.
 import { parentPort, workerData } from "node:worker_threads";
 import { schedulerPickles } from "@acme/python";
 import type { LogRecord } from "@acme/runtime";
@@ -10,17 +10,17 @@ import {
   startScheduler,
 } from "./scheduler-server.js";
 
-/** What the thread tells its host. */
+/** Messages from the thread to its host. */
 export type FromSchedulerThread =
   | ({ type: "listening" } & Omit<SchedulerServer, "ended" | "close">)
   | { type: "start-failed"; error: Error }
   | { type: "log"; record: LogRecord }
   | { type: "ended"; reason: string; failed: boolean; locksAreHeld: boolean };
 
-/** What the host tells the thread. */
+/** Messages from the host to the thread. */
 export type ToSchedulerThread = { type: "close"; reason: string; mayReturn: boolean };
 
-/** `tellsLog`: lines of its log go to the host in place of standard error. */
+/** If `tellsLog` is true, log records go to the host instead of stderr. */
 export type SchedulerThreadData = SchedulerServerOptions & { readonly tellsLog: boolean };
 
 const tell = (message: FromSchedulerThread): void => parentPort?.postMessage(message);

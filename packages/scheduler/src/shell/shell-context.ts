@@ -1,5 +1,5 @@
-// What the handlers of requests share: one scheduler's parts, by their narrowest use, so that they need
-// not know the server that makes them, and the few functions that many of them need.
+// The context that request handlers receive, which exposes the scheduler's components without depending on
+// the server class. Also has helpers that many handlers share.
 import { createRequire } from "node:module";
 import type { ParkedReplies, RpcContext, RpcPool, RpcReply, TurnLoop } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
@@ -15,7 +15,7 @@ import type { Feeds, WorkerWatch } from "./watchers.js";
 export interface ShellContext {
   /** Read only; every change goes through `post`. */
   readonly state: SchedulerState;
-  /** How busy its steps are. */
+  /** Statistics on the core's steps. */
   readonly counters: TurnLoop<never, never>["counters"];
   readonly links: Links;
   readonly replies: ParkedReplies;
@@ -28,15 +28,15 @@ export interface ShellContext {
   readonly feeds: Feeds;
   readonly recordings: Recordings;
   readonly uploads: Uploads;
-  /** Who knows Python's values; undefined: nobody, and Python's peers are told so. */
+  /** Pickle support. If undefined, requests that need it are rejected. */
   readonly pickles: PythonPickles | undefined;
-  /** Runs functions of Python programs; undefined: nobody does. */
+  /** Runs Python clients' functions. Undefined if there is no Python support. */
   readonly functions: PythonFunctions | undefined;
-  /** Requests that nobody may make. */
+  /** The ops to reject. */
   readonly blockedOps: readonly string[];
-  /** `hasSuccessor`: its peers go on with another scheduler. */
+  /** Stops the scheduler. With `hasSuccessor`, its peers continue with another scheduler. */
   readonly stop: (reason: string, hasSuccessor: boolean) => void;
-  /** An error of our own for a Python peer; undefined: there is no such form of it. */
+  /** Pickles a scheduler error for a Python peer, or returns undefined if that is not possible. */
   readonly exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined;
 }
 
@@ -45,13 +45,13 @@ const require = createRequire(import.meta.url);
 /** Version of this package. */
 export const packageVersion: string = require("@acme/scheduler/package.json").version;
 
-/** What the versions of peers are compared with. */
+/** Returns this scheduler's versions, for comparison with its peers. */
 export const ownVersions = () => ({ node: process.versions.node, acme: packageVersion });
 
 /**
- * dask's shape of the versions of one process, and its time; workers are asked by a broadcast.
+ * Returns the scheduler's versions in Dask's format, and the current time. Workers are queried separately.
  *
- * @param python - packages of the Python that works for this scheduler, for who compares those
+ * @param python - the Python packages to report as the scheduler's, for Dask clients that compare them
  */
 export function schedulerVersions(python: ReadonlyMap<string, unknown> | null) {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
@@ -73,7 +73,7 @@ export type Handler<O extends Op> = (
   context: RpcContext,
 ) => RpcReply | Promise<RpcReply>;
 
-/** Has the core answer a request, and waits until it does, or the asker is gone. */
+/** Passes a request to the core, and waits until it replies or the caller disconnects. */
 export async function park(
   shell: ShellContext,
   request: CoreRequest,
@@ -91,7 +91,7 @@ export async function park(
   return (await answer) as RpcReply;
 }
 
-/** Once the asker is gone nobody waits; `over` is called then, or when the request is answered. */
+/** Cancels a request if its caller disconnects. `over` is called on cancellation or on the reply. */
 export function giveUpWith(
   shell: ShellContext,
   requestId: number,

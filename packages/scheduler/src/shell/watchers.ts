@@ -1,6 +1,6 @@
-// dask's progress bars, which ask by sending functions to be run inside the scheduler again and
-// again. Those are not run: they are recognised, and the core tells what they would find. All others
-// are refused. Corresponds to feed of dask's Scheduler with the Progress plugins of its diagnostics.
+// Pushes progress and worker status updates to subscribed connections. Dask's progress bars subscribe by
+// sending functions to run periodically on the scheduler (`feed`). These are recognized instead of run, and
+// the core computes the same results as Dask's Progress plugins.
 import type { Connection, RpcReply } from "@acme/comm";
 import { type Outbox, type SchedulerEvent, type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
@@ -8,7 +8,7 @@ import { PythonNamedError } from "./python-replies.js";
 
 type WatchWish = Extract<SchedulerEvent, { type: "watched" }>["wish"];
 
-/** Connections whose peers watch how far something is. */
+/** The connections that receive progress reports. */
 export class Feeds {
   readonly #open = new Map<number, Connection>();
   readonly #post: (event: SchedulerEvent) => void;
@@ -26,7 +26,7 @@ export class Feeds {
     void connection.closed.then(() => {
       if (this.#open.delete(watchId)) this.#post({ type: "unwatched", watchId });
     });
-    // A client that has what it wanted hangs up; all else that it could say is of no interest.
+    // Read only to detect when the client disconnects. Any message from it is ignored.
     void connection.read().catch(() => {});
   }
 
@@ -44,7 +44,7 @@ export class WorkerWatch {
   readonly #state: SchedulerState;
   readonly #whereabouts: () => view.Whereabouts;
   readonly #watchers = new Set<Connection>();
-  /** As last told. */
+  /** The workers as last reported to the watchers. */
   #told: ReturnType<WorkerWatch["present"]> = new Map();
   #version = -1;
 
@@ -57,7 +57,7 @@ export class WorkerWatch {
     if (this.#watchers.size >= shellLimits.workerWatchers) {
       throw new PythonNamedError("RuntimeError", "too many clients are watching the workers");
     }
-    // Whoever watches already hears first what the newcomer is told at once.
+    // Bring the existing watchers up to date first, so that all share the same baseline.
     this.tell();
     if (this.#watchers.size === 0) this.#told = this.present();
     this.#version = this.#state.workersVersion;
@@ -68,7 +68,7 @@ export class WorkerWatch {
     return identity;
   }
 
-  /** After each step; costs nothing while nobody watches or no worker has changed. */
+  /** Sends worker changes to the watchers after each step. Returns at once if there is nothing to send. */
   tell(): void {
     if (this.#watchers.size === 0 || this.#version === this.#state.workersVersion) return;
     this.#version = this.#state.workersVersion;
@@ -93,7 +93,7 @@ export class WorkerWatch {
   }
 }
 
-/** They are old at once. */
+/** Removes the fields that would be out of date immediately. */
 function forgetNumbers(identity: Map<string, unknown>): void {
   identity.delete("metrics");
   identity.delete("last_seen");

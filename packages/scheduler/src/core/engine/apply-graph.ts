@@ -1,6 +1,6 @@
-// Takes graph updates, first in, first out per client, and applies them: new tasks are made and linked,
-// what the client wants is set off. A repeat of one of ours is answered and otherwise ignored.
-// Corresponds to dask's update_graph and _create_taskstate_from_graph.
+// Applies each client's graph updates in order: creates and links the new tasks, and starts the desired
+// ones. A repeated update from an acme client is only acknowledged. Corresponds to Dask's update_graph and
+// _create_taskstate_from_graph.
 import { lostInputsReason, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import type { UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -28,7 +28,7 @@ import { isNeeded, recommend, recommendRelease } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { log, stimulate, type Turn, toClient } from "./turn.js";
 
-/** Takes a graph update; a foreign one is handed out to be unfolded. */
+/** Handles a graph update. A Dask client's graph is first sent to Python to be materialized. */
 export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
   stimulate(turn, "update-graph");
   if (message.refused !== undefined) {
@@ -68,9 +68,9 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
 }
 
 /**
- * Applies a plan, a large one part by part in the steps that follow.
+ * Applies a plan. A large plan is split into parts, which later steps apply.
  *
- * @param wanted - keys whose client is told if the graph cannot be applied
+ * @param wanted - the keys to report as failed if the graph is rejected
  */
 export function applyPlan(
   turn: Turn,
@@ -87,7 +87,7 @@ export function applyPlan(
       for (const slab of plan.slabs) slab.seal();
       return;
     }
-    // To look at all of it was work enough for one step.
+    // Splitting the graph has used up this step's budget.
     turn.keysLeft = 0;
     const parts: Pending[] = [];
     for (let from = 0; from < cut.order.length; from += most) {
@@ -102,8 +102,10 @@ export function applyPlan(
 }
 
 /**
- * Applies one part. What later parts need, of it or of what was there, is held until the last one in
- * place of the client, who did not ask to be told of it; whoever held it is given back then.
+ * Applies one part of a large graph. Tasks that later parts need are kept alive by a placeholder client, so
+ * that the real client gets no reports about them.
+ *
+ * @returns the placeholder after the last part, for the caller to release; otherwise null
  */
 export function applyPart(
   turn: Turn,
@@ -142,7 +144,7 @@ function apply(turn: Turn, client: ClientState, plan: GraphPlan): void {
   if (lost !== null) cancelLost(turn, client, plan, lost);
 }
 
-/** What workers have brought of an earlier scheduler's time, and nobody needs after all. */
+/** Releases results recovered from an earlier scheduler that turn out not to be needed. */
 function dropUnneeded(turn: Turn, tasks: readonly (Task | null | undefined)[]): void {
   for (const task of tasks) {
     if (task?.state === "memory" && !isNeeded(task)) recommendRelease(turn, task);
@@ -172,18 +174,18 @@ function cancelLost(turn: Turn, client: ClientState, plan: GraphPlan, lost: Uint
 
 interface Created {
   tasks: (Task | null)[];
-  /** 1: it was not known before. */
+  /** 1 for each task that this graph created. */
   isNew: Uint8Array;
 }
 
-/** New tasks for the keys that are not known yet; known ones keep what they are. */
+/** Creates tasks for the unknown keys. Existing tasks keep their definitions. */
 function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Created {
   const state = turn.state;
   const { keys, rows } = plan;
   const rank = plan.ranks ?? staticOrder(keys.length, rows);
   if (rank === null) throw new BadGraph("its dependencies contain a cycle");
   const base = state.nextOrder;
-  // The text around the keys of a large graph is its other keys: copying saves next to nothing.
+  // Copying the keys of a large graph saves little, because the string they retain is mostly other keys.
   const isSmall = keys.length <= coreLimits.keysCopied;
   const finder = new GroupFinder(state);
   const tasks: (Task | null)[] = new Array(keys.length).fill(null);
@@ -230,15 +232,15 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
 }
 
 /**
- * Where the tasks of a running task begin: a little before it, so that they end before whatever is
- * as urgent as itself.
+ * Returns the first order value for tasks submitted by a running task. It is just below the parent's, so
+ * that they run before other tasks of the parent's priority.
  */
 function nestedOrder(parent: Task, { keys, part }: GraphPlan): number {
   const { before, of } = part ?? { before: 0, of: keys.length };
   return parent.order - nestedStep(of) * (of - before);
 }
 
-/** Its priority counts from that of its parent, whose like would else all begin before it. Not so with dask. */
+/** Marks a subtask and, unlike Dask, adds its parent's priority, or other parents would all start first. */
 function nest(task: Task, parent: Task): void {
   task.flags |= flag.nested;
   if (isNative(task) && !isSet(parent, flag.postponed)) task.userPriority += parent.userPriority;
@@ -249,13 +251,13 @@ const nestedStep = (count: number): number => 1 / (coreLimits.nestedPerOrder * c
 const rowLength = ({ rows }: GraphPlan, index: number): number =>
   rows === null ? 0 : (rows.offsets[index + 1] as number) - (rows.offsets[index] as number);
 
-/** Orders from `base` on were given out by this very graph: it names a key twice. */
+/** Rejects a graph with a duplicate key, and removes the tasks created for it so far. */
 function refuseTwice(state: EngineState, created: readonly Task[], key: TaskKey): never {
   for (const task of created) dropTask(state, task);
   throw new BadGraph(`the key ${String(wireKey(key))} occurs twice`);
 }
 
-/** Links new tasks and what they depend on. A task that was known keeps its own dependencies. */
+/** Links new tasks to their dependencies. An existing task keeps its own dependencies. */
 function connect(
   turn: Turn,
   plan: GraphPlan,
@@ -273,7 +275,7 @@ function connect(
       const index = rows.indices[at] as number;
       const dependency = index < n ? tasks[index] : externals[index - n];
       if (dependency === null || dependency === undefined) {
-        // Its result is there, and cannot be computed again.
+        // The task's result was recovered, but cannot be recomputed without this dependency.
         task.flags |= flag.lostDependencies;
         continue;
       }
@@ -286,7 +288,7 @@ function connect(
   }
 }
 
-/** Before anything that needs them is set off, and would have them run. */
+/** Restores known failures. Must run before dependents start, or the failed tasks would run again. */
 function failAgain(turn: Turn, tasks: readonly (Task | null)[]): void {
   for (const task of tasks) {
     if (task?.state === "released" && task.rare?.blame === task) recommend(turn, task, "erred");
@@ -294,7 +296,7 @@ function failAgain(turn: Turn, tasks: readonly (Task | null)[]): void {
   runTransitions(turn);
 }
 
-/** Sets off what the client wants; what nobody can ever want is forgotten at once. */
+/** Starts the desired tasks, and forgets those that are not desired and have no dependents. */
 function start(
   turn: Turn,
   client: ClientState,

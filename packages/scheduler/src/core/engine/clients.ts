@@ -1,6 +1,6 @@
-// Clients come, ask for things and go. One step works on so many keys of their messages and no more, so
-// that the release of a million tasks stalls nobody; what is beyond waits, first in first out per client,
-// for the steps that follow at once. Corresponds to dask's add_client and client stream handlers.
+// Registers and removes clients, and handles their stream messages, like Dask's add_client and client
+// handlers. A step processes a limited number of keys, so that releasing a million tasks does not block
+// other clients. The rest is queued in order per client, for steps that follow immediately.
 
 import {
   acmeProtocol,
@@ -30,7 +30,7 @@ import { heartbeatIntervalS } from "./workers.js";
 
 type Registered = Extract<SchedulerEvent, { type: "client-registered" }>;
 
-/** Without `requestId` it came on a stream that was kept, and is answered there. */
+/** `requestId` is absent if the client registers on a reused stream, where the reply also goes. */
 type Registration = Omit<Registered, "type" | "requestId"> & { requestId?: RequestId };
 
 export function registerClient(turn: Turn, event: Registration): void {
@@ -75,7 +75,7 @@ export function registerClient(turn: Turn, event: Registration): void {
   announce(turn, ["all", event.client], "add-client", { client: event.client });
 }
 
-/** The connection of a client is gone. */
+/** Handles a lost connection. An acme client gets some time to reconnect before it is removed. */
 export function dropClient(turn: Turn, client: ClientState, reason: string): void {
   turn.state.clientOfLink.delete(client.link);
   client.link = -1;
@@ -89,7 +89,7 @@ export function dropClient(turn: Turn, client: ClientState, reason: string): voi
   turn.state.nextLingerMs = Math.min(turn.state.nextLingerMs, client.lingerUntilMs);
 }
 
-/** A client is gone for good: its keys are released. */
+/** Removes a client permanently, and releases its keys. */
 function removeClient(turn: Turn, client: ClientState, reason: string): void {
   const state = turn.state;
   if (client.link >= 0) state.clientOfLink.delete(client.link);
@@ -111,7 +111,7 @@ function depart(turn: Turn, client: ClientState): void {
   releaseSome(turn, client);
 }
 
-/** Releases as much of what a departed client wanted as this step may. */
+/** Releases as many of a removed client's keys as this step's budget allows. */
 function releaseSome(turn: Turn, client: ClientState): void {
   stimulate(turn, "remove-client");
   for (const task of client.wants) {
@@ -119,14 +119,14 @@ function releaseSome(turn: Turn, client: ClientState): void {
     turn.keysLeft -= 1;
     undesire(turn, client, task);
   }
-  // Nobody is left who could cancel what runs: it would keep its slots, for ever if it never ends.
+  // Abort running tasks. No client is left to cancel them, so they could occupy their slots forever.
   turn.aborts = true;
   runTransitions(turn);
   turn.aborts = false;
   if (client.wants.size === 0) turn.state.backlog.delete(client);
 }
 
-/** Goes on with what had to wait, as far as this step may. */
+/** Processes queued client work, as far as this step's budget allows. */
 export function workOffBacklog(turn: Turn): void {
   if (isSettling(turn)) return;
   const served: ClientState[] = [];
@@ -159,14 +159,14 @@ export function removeLingering(turn: Turn): void {
       if (client.lingerUntilMs <= turn.nowMs) removeClient(turn, client, "it did not reconnect");
       else nextMs = Math.min(nextMs, client.lingerUntilMs);
     }
-    // Those that follow closely are removed together: no look at all clients for each.
+    // Batch deadlines that are close together, to avoid scanning all clients for each one.
     state.nextLingerMs = Math.max(nextMs, turn.nowMs + coreLimits.lingerLookMs);
     if (nextMs === Number.POSITIVE_INFINITY) state.nextLingerMs = nextMs;
   }
   wakeBy(turn, state.nextLingerMs);
 }
 
-/** One message of a client, unless it must wait for its turn. */
+/** Handles a client's message now, or queues it for a later step. */
 export function clientMessage(turn: Turn, client: ClientState, message: ClientToScheduler): void {
   if (mayHandle(turn, client, message)) handle(turn, client, message);
 }
@@ -178,7 +178,7 @@ type Handler<Op extends ClientToScheduler["op"]> = (
   message: Message<Op>,
 ) => void;
 
-/** All others are for the features. */
+/** Messages that are not listed here are passed to the features. */
 const handlers: { [Op in ClientToScheduler["op"]]?: Handler<Op> } = {
   "update-graph": receiveGraph,
   "client-desires-keys": desireKeys,
@@ -206,7 +206,8 @@ function handle(turn: Turn, client: ClientState, message: ClientToScheduler): vo
   handler(turn, client, message as never);
 }
 
-// A Python client may name keys before they exist and expects silence. Ours would wait for ever.
+// Unknown keys are cancelled for acme clients, which would otherwise wait forever. A Python client may name
+// keys before they exist, and expects no reply.
 function desireKeys(turn: Turn, client: ClientState, message: Message<"client-desires-keys">) {
   const { keys } = message;
   if (fire(turn, message.client as ClientId, keys.map(taskKey))) return;
@@ -232,7 +233,7 @@ function desireKeys(turn: Turn, client: ClientState, message: Message<"client-de
   }
 }
 
-/** What the client released while it had no connection, or too late for the last one. */
+/** Releases the client's unlisted keys, whose release messages were lost with the connection. */
 function dropOthers(turn: Turn, client: ClientState, keys: readonly WireKey[]): void {
   const named = new Set(keys.map((wire) => taskKey(wire)));
   for (const task of [...client.wants]) if (!named.has(task.key)) undesire(turn, client, task);
@@ -272,8 +273,8 @@ function noteReleased(client: ClientState, key: TaskKey, nowMs: number): void {
 type CancelKeys = Message<"cancel-keys">;
 
 /**
- * The client no longer wants these keys, nor does anybody with `force`. What nobody wants then
- * goes, with all that depends on it, even while it runs.
+ * Cancels keys for this client, or for all clients with `force`. Tasks that are no longer desired are
+ * released along with their dependents, even if they are running.
  */
 function cancelKeys(turn: Turn, client: ClientState, message: CancelKeys): void {
   stimulate(turn, "cancel-keys");
@@ -316,8 +317,8 @@ function releaseAndTell(
     if (task !== undefined) undesire(turn, client, task);
   }
   runTransitions(turn);
-  // Dask's clients cancel their futures before they ask. Told again, they would cancel those that they
-  // have made since for the same keys: a pure function has the same key each time.
+  // A Dask client cancels its futures before it sends the request. Echoing those keys would cancel any
+  // futures that it has since created for them, because a pure function gets the same key each time.
   const known = new Set(client === byWhom && client.acme === 0 ? asked.map(taskKey) : []);
   const told = keys.filter((wire) => !known.has(taskKey(wire)));
   if (told.length === 0) return;
@@ -329,7 +330,7 @@ function releaseAndTell(
   });
 }
 
-/** How many keys a message makes the core work on. */
+/** Returns a message's cost against the step's budget of keys. */
 function keysOf(message: ClientToScheduler): number {
   switch (message.op) {
     case "update-graph":
@@ -349,14 +350,14 @@ const costOf = (pending: Pending): number => {
   return pending.type === "part" ? (pending.to - pending.from) * pending.cut.plan.keysPerTask : 0;
 };
 
-/** Whether a client that has just come speaks of what an earlier scheduler knew. */
+/** Checks whether a new client's message refers to tasks of an earlier scheduler. */
 function isOfEarlierTime({ state }: Turn, message: ClientToScheduler): boolean {
   if ("again" in message && message.again === true) return true;
   if (message.op !== "client-desires-keys" || message.all !== true) return false;
   return message.keys.some((wire) => state.tasks.get(taskKey(wire)) === undefined);
 }
 
-/** Whether this step may handle a message now; if not, it waits. */
+/** Returns true if the message can be handled now. Otherwise queues it, and returns false. */
 function mayHandle(turn: Turn, client: ClientState, message: ClientToScheduler): boolean {
   const cost = keysOf(message);
   if (!client.isKnown && isOfEarlierTime(turn, message)) beginSettling(turn);
@@ -373,15 +374,16 @@ function mayHandle(turn: Turn, client: ClientState, message: ClientToScheduler):
   return false;
 }
 
-/** Puts something behind all that a client has waiting. */
+/** Appends work to the client's queue. */
 function wait(turn: Turn, client: ClientState, pending: Pending): void {
   client.pending.push(pending);
   if (client.pending[0]?.type !== "blocked") turn.state.backlog.add(client);
 }
 
 /**
- * Long lists of keys are cut; a graph is cut when its turn has come. The last keys are cancelled
- * first: they wait still, and the first to run keep their places until nothing can take them.
+ * Splits a long list of keys into several messages. (Graphs are split later, when they are applied.)
+ * Cancellation starts with the last keys, which are still waiting, so that they do not start in the slots
+ * freed by the first.
  */
 function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] {
   const isCancel = message.op === "cancel-keys";
@@ -389,7 +391,7 @@ function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] 
     message.op === "client-desires-keys" ||
     message.op === "client-releases-keys" ||
     message.op === "postpone-keys";
-  // The full set of desires also says what is not desired.
+  // A message with `all` must not be split, because it releases every key that it omits.
   if (!(isCancel || isList) || message.keys.length <= most || "all" in message) return [message];
   const parts: ClientToScheduler[] = [];
   for (let start = 0; start < message.keys.length; start += most) {
@@ -399,8 +401,8 @@ function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] 
 }
 
 /**
- * The next thing of a client that this step may work on, taken out. What alone is more than a step
- * may do is done in one of its own.
+ * Dequeues the client's next item if it fits this step's budget, or returns null. An item larger than the
+ * whole budget gets a step to itself.
  */
 function takePending(turn: Turn, client: ClientState): Pending | null {
   const next = client.pending[0];
@@ -416,14 +418,14 @@ function takePending(turn: Turn, client: ClientState): Pending | null {
   return next;
 }
 
-/** Asks for another step at once while something waits; whoever was served goes to the end. */
+/** Moves the served clients to the end of the backlog, and requests another step if work remains. */
 function continueSoon(turn: Turn, served: Iterable<ClientState>): void {
   const { backlog } = turn.state;
   for (const client of served) if (backlog.delete(client)) backlog.add(client);
   if (backlog.size > 0) wakeBy(turn, turn.nowMs);
 }
 
-/** Wants a key for somebody who has no connection. */
+/** Keeps a task alive on behalf of a pseudo-client, such as a variable or queue. */
 export function keepFor(turn: Turn, name: string, task: Task): void {
   const id = clientId(name);
   const client = getOrInsert(turn.state.clients, id, () => new ClientState(id));
@@ -449,7 +451,7 @@ function want(turn: Turn, client: ClientState, task: Task): void {
   runTransitions(turn);
 }
 
-/** A client takes over a key that was kept for it, and is told how it stands. */
+/** Makes a client desire a key that was kept for it, and reports the key's state. */
 export function handOver(turn: Turn, client: ClientState, key: TaskKey): void {
   const task = turn.state.tasks.get(key);
   if (task === undefined) return;
@@ -457,7 +459,7 @@ export function handOver(turn: Turn, client: ClientState, key: TaskKey): void {
   report(turn, client, task);
 }
 
-/** Has tasks run once although nobody will ask for their results. */
+/** Keeps fire-and-forget tasks alive until they have run. Returns false for any other client id. */
 function fire(turn: Turn, client: ClientId, keys: Iterable<TaskKey>): boolean {
   if (client !== fireAndForget) return false;
   for (const key of keys) {

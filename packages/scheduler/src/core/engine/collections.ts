@@ -1,6 +1,6 @@
-// Containers for millions of tasks. Relations are links from one object to few or many others, without
-// a container until one is needed: a Set of one costs as much as half a task. Tables and sets are
-// sharded, since one Map or Set of millions stalls for a second when it grows. Knows no scheduler.
+// Containers that scale to millions of tasks. A relation links an object to others, and allocates a
+// container only when needed, because a one-element Set is half the size of a task. Tables and sets are
+// sharded, because resizing a Map or Set with millions of entries blocks for a second.
 import type { TaskKey } from "@acme/protocol";
 
 /** null, one item, a small array, or a Set above {@link arrayMax}; items are never arrays. */
@@ -10,7 +10,7 @@ const arrayMax = 16;
 
 const none: readonly never[] = Object.freeze([]);
 
-/** The relation with `item` in it (once). */
+/** Adds `item` unless it is present, and returns the updated relation. */
 export function added<T extends object>(relation: Relation<T>, item: T): Relation<T> {
   if (relation === null) return item;
   if (relation instanceof Set) return relation.add(item);
@@ -21,7 +21,7 @@ export function added<T extends object>(relation: Relation<T>, item: T): Relatio
   return relation;
 }
 
-/** The relation without `item`, if it was in it. */
+/** Removes `item` if it is present, and returns the updated relation. */
 export function removed<T extends object>(relation: Relation<T>, item: T): Relation<T> {
   if (relation === null) return null;
   if (relation instanceof Set) {
@@ -54,7 +54,7 @@ export function firstOf<T extends object>(relation: Relation<T>): T | null {
   return Array.isArray(relation) ? (relation[0] as T) : relation;
 }
 
-/** A loop that meets arrays and sets costs V8 an object per item; to copy a set takes less. */
+/** Sets up to this size are iterated as arrays: V8 allocates per item in a loop that sees both types. */
 const copiedMax = 1_000;
 
 /** The items to loop over. The relation must not change meanwhile: see {@link copyOf}. */
@@ -65,7 +65,7 @@ export function each<T extends object>(relation: Relation<T>): Iterable<T> & obj
   return relation.size > copiedMax ? relation : [...relation];
 }
 
-/** Some items in a row, the first after the last; `from`, a whole number, says where to begin. */
+/** Returns up to `count` consecutive items, starting at index `from` and wrapping around. */
 export function someFrom<T extends object>(
   relation: Relation<T>,
   from: number,
@@ -76,7 +76,7 @@ export function someFrom<T extends object>(
   return Array.from({ length: count }, (_, i) => items[(from + i) % items.length] as T);
 }
 
-/** The items as an array of their own, for loops that change the relation. */
+/** Copies the items into a new array, for loops that modify the relation. */
 export function copyOf<T extends object>(relation: Relation<T>): T[] {
   if (relation === null) return [];
   return relation instanceof Set || Array.isArray(relation) ? [...relation] : [relation];
@@ -103,7 +103,7 @@ export function heapPush<T>(heap: PriorityHeap<T>, order: number, item: T): void
   items[at] = item;
 }
 
-/** Removes the smallest; the heap must not be empty. */
+/** Removes and returns the item with the lowest order. The heap must not be empty. */
 export function heapPop<T>(heap: PriorityHeap<T>): T {
   const { orders, items } = heap;
   const top = items[0] as T;
@@ -163,10 +163,10 @@ function shardOf(key: string): number {
   return (a * 31 + b * 17 + c * 7 + end) & (shardCount - 1);
 }
 
-/** Orders that share one set: as bits. */
+/** Each shard covers 2^shardBits consecutive order values. */
 const shardBits = 14;
 
-/** Many tasks of one owner, in order of creation; bears that what a loop is at is deleted. */
+/** A large set of tasks, sharded by creation order. The current task may be deleted during iteration. */
 export class TaskSet<Task extends { readonly order: number }> {
   shards: Map<number, Set<Task>> = new Map();
   size = 0;
@@ -201,7 +201,7 @@ export class TaskSet<Task extends { readonly order: number }> {
   }
 }
 
-/** The first members of a set, which go to its end: the next call begins with others. */
+/** Returns the first members of a set and moves them to its end, for round-robin iteration. */
 export function rotate<T>(set: Set<T>, most: number): T[] {
   const taken: T[] = [];
   for (const one of set) {

@@ -1,6 +1,5 @@
-// New tasks: in the table, in a group, under a constraint. A group shares its duration (dask's TaskPrefix
-// and TaskGroup). Which tasks there are to be is decided where graphs are taken in; a new task is
-// released, and no transition is recommended here.
+// Creates and removes tasks, along with their groups, prefixes and constraints. Tasks with one prefix share
+// a duration estimate, as with Dask's TaskPrefix. A new task is `released` until the caller starts it.
 
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
@@ -21,10 +20,10 @@ import type { EngineState } from "./state.js";
 import { changeState, count, touch } from "./task-states.js";
 import type { Turn } from "./turn.js";
 
-/** The constraint with this content. */
+/** Returns the shared constraint for a spec, creating it if necessary. */
 export function internConstraint(state: EngineState, spec: Constraint["spec"]): Constraint {
   if (spec.workers?.length === 0) {
-    // As in dask, naming no worker leaves the choice free.
+    // As in Dask, an empty list allows any worker.
     const { workers: _, ...rest } = spec;
     return internConstraint(state, rest);
   }
@@ -45,13 +44,13 @@ export function createTask(
   const task = new Task(key, group, constraint);
   state.tasks.add(task);
   joinGroup(state, group);
-  // It may have been dropped since it was looked up.
+  // An unused constraint may have been removed since the caller looked it up.
   if (constraint.size === 0) state.constraints.set(constraint.id, constraint);
   constraint.size += 1;
   return task;
 }
 
-/** A task for a value that nobody computes. */
+/** Creates a task for a value that is already in memory, such as scattered data. */
 export function bornInMemory(turn: Turn, key: TaskKey): Task {
   const { state } = turn;
   const own = ownKey(key);
@@ -64,7 +63,7 @@ export function bornInMemory(turn: Turn, key: TaskKey): Task {
   return task;
 }
 
-/** The inverse of {@link createTask}; what only this task used goes with it. */
+/** Removes a task, and any group, constraint or template that only it used. */
 export function dropTask(state: EngineState, task: Task): void {
   state.tasks.delete(task);
   if (isSet(task, flag.actor)) state.actors.delete(task);
@@ -85,8 +84,8 @@ function dropTemplates(state: EngineState, slab: Slab): void {
 }
 
 /**
- * Finds groups for the keys of one graph. Neighbours mostly differ in a number at the end, which
- * saves splitting each of them.
+ * Finds the groups for a graph's keys. Consecutive keys usually differ only in a trailing number, so the
+ * last group is cached to avoid splitting each key.
  */
 export class GroupFinder {
   #stem = "";
@@ -141,7 +140,7 @@ function constraintId(spec: ConstraintSpec): string {
   ]);
 }
 
-/** The prefix of this name, made at first use. */
+/** Returns the prefix with this name, creating it if necessary. */
 function prefixNamed(state: EngineState, name: string): TaskPrefix {
   const known = state.prefixes.get(name);
   if (known !== undefined) return known;
@@ -153,15 +152,15 @@ function prefixNamed(state: EngineState, name: string): TaskPrefix {
   return prefix;
 }
 
-/** The group of this name, made at first use. */
+/** Returns the group with this name, creating it if necessary. */
 function groupNamed(state: EngineState, name: string, prefix: string): TaskGroup {
   return getOrInsert(state.groups, name, () => new TaskGroup(name, prefixNamed(state, prefix)));
 }
 
-/** A new task, which is released, belongs to the group. */
+/** Counts a new, released task in its group and prefix. */
 function joinGroup(state: EngineState, group: TaskGroup): void {
   const { prefix } = group;
-  // Whatever was empty may have been dropped since it was looked up.
+  // An empty group or prefix may have been removed since the caller looked it up.
   if (group.size === 0) state.groups.set(group.name, group);
   if (prefix.size === 0) state.prefixes.set(prefix.name, prefix);
   group.size += 1;
@@ -170,7 +169,7 @@ function joinGroup(state: EngineState, group: TaskGroup): void {
   count(state, prefix, codeOf("released"), 1);
 }
 
-/** A task of the group, in this state, is gone; the group goes with its last. */
+/** Subtracts a task in state `last` from the counts, and removes its group if that is now empty. */
 function leaveGroup(state: EngineState, group: TaskGroup, last: TaskStateName): void {
   const { prefix } = group;
   group.size -= 1;

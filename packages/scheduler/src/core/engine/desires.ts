@@ -1,7 +1,6 @@
-// Which client desires which key, and what it is told about one. Keys are kept alive by whoever desires
-// them: variables, datasets and fire-and-forget do so as clients without a connection. What somebody
-// desires and nobody waits for now runs after all others. Corresponds to client_desires_keys and
-// client_releases_keys of dask's scheduler.py.
+// Tracks which clients desire which keys, and reports key states to them. A desired key stays alive;
+// variables, datasets and fire-and-forget use pseudo-clients for this. A desired key that is not being
+// awaited can be postponed to run last. Corresponds to Dask's client_desires_keys and client_releases_keys.
 import { clientId, type SchedulerToClient, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { reorder } from "../policy/ready-queue.js";
@@ -18,7 +17,7 @@ export function desire(client: ClientState, task: Task): void {
   if (isSet(task, flag.postponed)) resume(task);
 }
 
-/** A client no longer wants a key. */
+/** Removes a client's interest in a task, and releases the task if nothing else needs it. */
 export function undesire(turn: Turn, client: ClientState, task: Task): void {
   if (!client.wants.delete(task)) return;
   task.whoWants = removed(task.whoWants, client);
@@ -27,7 +26,7 @@ export function undesire(turn: Turn, client: ClientState, task: Task): void {
   else if (task.waiters === 0) recommendRelease(turn, task);
 }
 
-/** Tells a client how a key stands, if there is something to tell. */
+/** Reports a task's state to a client, if the task has finished or failed. */
 export function report(turn: Turn, client: ClientState, task: Task): void {
   if (task.state === "memory") toClient(turn, client, inMemoryMessage(task, client));
   else if (task.state === "erred") toClient(turn, client, erredMessage(task, client));
@@ -35,14 +34,14 @@ export function report(turn: Turn, client: ClientState, task: Task): void {
 
 type KeyInMemory = Extract<SchedulerToClient, { op: "key-in-memory" }>;
 
-/** Our clients hear how large a large value is: nothing else tells them what a forgotten future costs. */
+/** Includes the size of a large value for acme clients, which need it to judge the cost of a future. */
 export function inMemoryMessage(task: Task, client: ClientState): KeyInMemory {
   const message: KeyInMemory = { op: "key-in-memory", key: task.wire };
   if (client.acme > 0 && task.nbytes >= coreLimits.locatedBytes) message.nbytes = task.nbytes;
   return message;
 }
 
-/** A client does not wait for these keys now, or waits for them again. */
+/** Postpones keys that a client is not awaiting, or restores their priority. */
 export function postponeKeys(
   state: EngineState,
   client: ClientState,
@@ -56,7 +55,7 @@ export function postponeKeys(
   }
 }
 
-/** With what only this task needs. */
+/** Gives the lowest priority to a task, and to the dependencies that only it needs. */
 function postpone(root: Task): void {
   if (sizeOf(root.dependents) > 0) return;
   const stack = [root];
@@ -72,7 +71,7 @@ function postpone(root: Task): void {
   }
 }
 
-/** Somebody waits for it, or for what needs it. */
+/** Restores the priority of a postponed task and its dependencies. */
 export function resume(root: Task): void {
   const stack = [root];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
@@ -89,7 +88,7 @@ const isStillToRun = ({ state }: Task): boolean =>
 
 export const fireAndForget = clientId("fire-and-forget");
 
-/** It stands for a thing: it neither has a connection nor waits for one. */
+/** Checks for a pseudo-client, such as a variable's, which has no connection and expects none. */
 export const isPseudo = ({ link, lingerUntilMs }: ClientState): boolean =>
   link < 0 && lingerUntilMs === Number.POSITIVE_INFINITY;
 
@@ -97,7 +96,7 @@ export function dropIfIdle(state: EngineState, client: ClientState): void {
   if (isPseudo(client) && client.wants.size === 0) state.clients.delete(client.id);
 }
 
-/** A task has run: whoever only wanted that wants it no more. */
+/** Releases the fire-and-forget reference to a task that has ended. */
 export function forgetFired(turn: Turn, task: Task): void {
   const client = turn.state.clients.get(fireAndForget);
   if (client === undefined || !client.wants.has(task)) return;

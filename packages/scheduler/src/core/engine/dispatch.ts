@@ -1,5 +1,5 @@
-// → processing: a task goes to a worker, with a new run id and whatever the worker lacks to run it.
-// Which worker it is was decided before (policy/place.ts).
+// Moves a task to `processing` and sends it to the worker chosen by policy/place.ts, along with a run id
+// and, if necessary, its template.
 import {
   assert,
   Pickled,
@@ -21,7 +21,7 @@ import { type Turn, toWorker } from "./turn.js";
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
-// Shared by all tasks without dependencies; nobody changes a message.
+// Shared by all tasks without dependencies, which is safe because messages are never mutated.
 const nothing = new Map<WireKey, never>();
 
 /** Sends a ready task to a worker. */
@@ -32,7 +32,7 @@ export function dispatch(turn: Turn, task: Task, worker: WorkerState): void {
   sendCompute(turn, task, worker);
 }
 
-/** Books a processing task on a worker and tells it, as at dispatch or after a steal. */
+/** Adds a task to a worker's load and sends it there, at dispatch or after a steal. */
 export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
   const alone = isSet(task, flag.suspect);
   const isolated = alone && canIsolate(task, worker);
@@ -41,7 +41,7 @@ export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
   tellToCompute(turn, task, worker);
 }
 
-/** Sends a task to a worker, under a run id of its own. */
+/** Sends `compute-task`, with a new run id unless the worker is already running the task. */
 export function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void {
   const { state } = turn;
   state.runs += 1;
@@ -49,7 +49,7 @@ export function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void
   toWorker(turn, worker, computeMessage(turn, task, worker));
 }
 
-/** Only our workers can run one task in a process of its own. */
+/** Only acme workers can run a task in a separate process. */
 const canIsolate = (task: Task, worker: WorkerState): boolean => worker.acme > 0 && isNative(task);
 
 function computeMessage(turn: Turn, task: Task, worker: WorkerState): ComputeTask {
@@ -79,8 +79,8 @@ function holders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, stri
   return found;
 }
 
-// A worker needs a few places to fetch from, not a thousand, and no other one for what it has; it
-// asks again when all fail. Others are told of others, so that no holder serves everybody.
+// Lists only a few replicas, since the worker asks again if they all fail, and only the worker itself if it
+// has the value. The selection rotates, so that no single holder serves every request.
 function addresses(input: Task, reader: WorkerState, from: number): string[] {
   if (has(input.whoHas, reader)) return [reader.address];
   return someFrom(input.whoHas, from, coreLimits.fetchPlaces).map(({ address }) => address);
@@ -142,14 +142,15 @@ function forgetOldest(turn: Turn, worker: WorkerState): void {
 }
 
 /**
- * A template holds the data that its function closes over and the arguments that its calls share: a loop
- * may bring new ones in each round. Those stay that more tasks will need, lest they travel with each.
+ * Evicts large templates to make room for a new one. Templates hold captured data and shared arguments, so
+ * a loop can produce a large one per iteration. Those still needed by other tasks are kept, to avoid
+ * resending them.
  */
 function forgetLarge(turn: Turn, worker: WorkerState, comingBytes: number): void {
-  // The worker keeps the bytes, and each of its threads what they stand for.
+  // The worker stores the bytes once, and each thread stores a decoded copy.
   const limitBytes = worker.memoryLimitBytes || coreLimits.unlimitedWorkerBytes;
   const mostBytes = (coreLimits.templatesShare * limitBytes) / (worker.nthreads + 1);
-  // For smaller ones their number is limit enough.
+  // Smaller templates are sufficiently bounded by the limit on their number.
   const largeBytes = mostBytes / coreLimits.templatesPerWorker;
   if (comingBytes < largeBytes) return;
   let allBytes = comingBytes;
@@ -169,7 +170,7 @@ function forget(turn: Turn, worker: WorkerState, id: string): void {
   toWorker(turn, worker, { op: "forget-template", id });
 }
 
-/** The pickle of one task. Knows no opcode: the client has cut it so that its parts fit together. */
+/** Assembles a task's pickle. The client has split it so that plain concatenation works. */
 function joinedPickle({ body }: Template, item: Uint8Array, buffers: Serialized | null): Pickled {
   const [head, tail, ...common] = body.frames as readonly [Uint8Array, Uint8Array];
   const pickle = new Uint8Array(head.length + item.length + tail.length);
@@ -179,7 +180,7 @@ function joinedPickle({ body }: Template, item: Uint8Array, buffers: Serialized 
   return Pickled.of(pickle, buffers === null ? common : [...common, ...buffers.frames]);
 }
 
-/** Takes a task out of whatever queue it is in; its state changes right after. */
+/** Removes a task from its queue. The caller must change its state immediately afterwards. */
 export function leaveQueue(turn: Turn, task: Task): void {
   if (isSet(task, flag.alone)) {
     task.flags &= ~flag.alone;

@@ -1,6 +1,5 @@
-// Errors that the scheduler itself finds, as payloads. Their fields lie in the header, so that no
-// value codec is needed to make or to read one; whoever knows pickle may translate them for Python
-// clients.
+// Builds the payloads of errors that the scheduler itself detects. Their fields are in the header, so no
+// value codec is needed to write or read them. They can later be converted to pickles for Python clients.
 import { type Death, plainErrorOf, Serialized } from "@acme/protocol";
 import { firstOf } from "./collections.js";
 import type { ClientState, Rare, Task, WorkerState } from "./model.js";
@@ -12,11 +11,11 @@ function schedulerError(code: SchedulerErrorCode, message: string, fields = {}):
   return plainErrorOf({ code, message, ...fields });
 }
 
-/** What is known of the last process that a task has killed. */
+/** Details of the most recent crash that a task caused. */
 export interface LastDeath {
-  /** Undefined: nobody said. */
+  /** Undefined if the cause was not reported. */
   readonly death?: Death | undefined;
-  /** What its worker told; undefined if that died too. */
+  /** The worker's error message, or undefined if the worker died too. */
   readonly words?: string | undefined;
 }
 
@@ -36,7 +35,7 @@ export function killedWorker(
   return schedulerError("KILLED_WORKER", message, fields);
 }
 
-/** Nobody may run the task (dask's NoValidWorkerError and NoWorkerError). */
+/** No worker is eligible to run the task (Dask's NoValidWorkerError and NoWorkerError). */
 export function noValidWorker(task: Task, waitedMs: number, wanted: string): Serialized {
   const message =
     `No worker may run task ${show(task)}: it waited ${Math.round(waitedMs / 1000)} s for ` +
@@ -53,7 +52,7 @@ export function actorLost(task: Task): Serialized {
   return schedulerError("ACTOR_LOST", message, { key: show(task) });
 }
 
-/** An input cannot be brought to where the task may run. */
+/** A dependency cannot be transferred to a worker that may run the task. */
 export function transferFailed(task: Task, input: Task, to: WorkerState, why: string): Serialized {
   const from = firstOf(input.whoHas)?.address;
   const message =
@@ -63,7 +62,7 @@ export function transferFailed(task: Task, input: Task, to: WorkerState, why: st
   return schedulerError("TRANSFER_FAILED", message, { key: show(task), input: show(input) });
 }
 
-/** What a task threw, as the texts of it: for those who cannot open the payload itself. */
+/** Wraps the text of a JavaScript error, for clients that cannot decode its payload. */
 function thrownInJs({ exceptionText, tracebackText }: Rare): Serialized {
   return schedulerError("JS_ERROR", exceptionText, { stack: tracebackText });
 }
@@ -83,7 +82,7 @@ function readable(value: unknown): unknown {
   return value instanceof Uint8Array ? Array.from(value) : value;
 }
 
-/** The report of an erred task; a Python client cannot open what only our clients can. */
+/** Builds a `task-erred` message. Python clients receive JavaScript errors as text. */
 export function erredMessage(task: Task, { acme }: ClientState) {
   const { rare } = task.rare?.blame ?? task;
   const exception = rare?.exception ?? new Uint8Array(0);

@@ -1,6 +1,6 @@
-// Inputs that do not reach a worker: values that Python cannot pickle or unpickle, and holders that a
-// worker cannot connect to. The tasks that need them run where the inputs are, or fail; on Dask's
-// scheduler they wait for ever.
+// Handles dependencies that cannot be transferred, because Python cannot pickle or unpickle them or their
+// holders are unreachable. Such a value is pinned: its dependents run on a worker that holds it, or fail.
+// On Dask's scheduler they would wait forever.
 import { coreLimits } from "../limits.js";
 import { each, has, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";
@@ -10,14 +10,14 @@ import { recommend } from "./task-states.js";
 import { freeKey, log, type Turn } from "./turn.js";
 import { isRunning, mayRunOn } from "./valid-workers.js";
 
-/** Whether a transfer of one of its inputs has failed. */
+/** Checks whether the transfer of one of the task's dependencies has failed. */
 export function hasPinnedInput(task: Task): boolean {
   if (task.dependencies === null) return false;
   for (const input of each(task.dependencies)) if (isSet(input, flag.pinned)) return true;
   return false;
 }
 
-/** A worker that may run the task and holds all of its pinned inputs; null: none, or there are none. */
+/** Returns an eligible worker with all pinned inputs. Null if none exists or no input is pinned. */
 export function pinnedWorker(state: EngineState, task: Task): WorkerState | null {
   if (!hasPinnedInput(task)) return null;
   const pinned = [...each(task.dependencies)].filter((input) => isSet(input, flag.pinned));
@@ -30,12 +30,12 @@ export function pinnedWorker(state: EngineState, task: Task): WorkerState | null
 }
 
 /**
- * A Python worker says that a transfer raised an exception. It says so of all values that were sent
- * together, so the first time is no reason to fail a task.
+ * Handles a Python worker's report that a transfer raised an exception. The worker blames every value in
+ * the batch, so a first report never fails a task.
  */
 export function transferRaised(turn: Turn, worker: WorkerState, input: Task, why: string): void {
-  // After a reply that it could not read, Python uses the connection again, on which the holder still
-  // waits for a confirmation: the next request fails whatever it is for.
+  // Ignore a follow-up error. After an unreadable reply, Python reuses the connection while the holder
+  // still expects an acknowledgement, so the next request always fails.
   const counts = !why.startsWith("AssertionError({'op': 'get_data'");
   const isFinal = counts && isSet(input, flag.pinned);
   for (const task of waitingFor(input, worker)) {
@@ -46,9 +46,9 @@ export function transferRaised(turn: Turn, worker: WorkerState, input: Task, why
 }
 
 /**
- * A worker has tried all holders of an input in vain, and will try again. That may be a passing fault of
- * the network, or a holder that has died or is blocked: only time in which the holders send heartbeats
- * counts, and a task fails only after as long as a silent worker is waited for.
+ * Handles a worker's failure to fetch an input from any holder; the worker will retry. The cause may be a
+ * temporary network fault, or a dead or blocked holder. So only time during which the holders send
+ * heartbeats counts, and the task fails only after `worker-ttl`.
  */
 export function transferMissed(turn: Turn, worker: WorkerState, input: Task): void {
   const { state, nowMs } = turn;
@@ -75,7 +75,7 @@ export function transferMissed(turn: Turn, worker: WorkerState, input: Task): vo
 /** The tasks on a worker that lack this input. */
 function waitingFor(input: Task, worker: WorkerState): Task[] {
   if (input.state !== "memory" || input.whoHas === null || has(input.whoHas, worker)) return [];
-  // Either may have a million.
+  // Iterate over the smaller collection, since either may hold a million tasks.
   const hasFewer = sizeOf(input.dependents) < worker.processing.size;
   return [...(hasFewer ? each(input.dependents) : worker.processing)].filter(
     (task) => task.processing?.worker === worker && has(task.dependencies, input),
@@ -83,7 +83,7 @@ function waitingFor(input: Task, worker: WorkerState): Task[] {
 }
 
 function placeAgain(turn: Turn, task: Task): void {
-  // A suspect would go to any empty worker again.
+  // Clear the suspect flag, or the task would again be placed on any empty worker.
   task.flags &= ~flag.suspect;
   recommend(turn, task, "released");
 }

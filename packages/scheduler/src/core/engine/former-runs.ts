@@ -1,6 +1,6 @@
-// What a worker runs when it registers: it has lost its connection, or its scheduler. Such a run goes on, and
-// its result waits there, until its task is sent to that worker again. The worker is told to drop it when the
-// task runs elsewhere, when the run has failed, or when nobody has asked in time.
+// Tracks "former runs": tasks that a worker is already running when it registers, after losing its
+// connection or scheduler. The run continues, and its result is kept until the task is assigned to that
+// worker again. It is dropped if the task runs elsewhere, if it fails, or if no client requests it in time.
 import { type RunId, type TaskKey, taskKey } from "@acme/protocol";
 import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -29,7 +29,7 @@ export function bringRuns(
   flushFreed(turn);
 }
 
-/** The task was sent to another worker, or is over. */
+/** Checks whether the task was sent to another worker, or has ended. */
 function isElsewhere({ state }: Turn, task: Task | undefined): boolean {
   if (task === undefined) return false;
   const isOver = task.state === "memory" || task.state === "erred";
@@ -37,8 +37,8 @@ function isElsewhere({ state }: Turn, task: Task | undefined): boolean {
 }
 
 /**
- * The run goes on silently. A key that comes again after that is the same run, unless it has ended; so callers
- * flush before it can.
+ * Frees a run on its worker, where it continues without reporting. If the key is assigned again before the
+ * run ends, the worker resumes it, so callers must flush the freed keys before any reassignment.
  */
 function drop(turn: Turn, key: TaskKey, run: FormerRun): void {
   if (run.isDropped) return;
@@ -54,10 +54,10 @@ function forget(turn: Turn, key: TaskKey): void {
   turn.state.formerRuns.delete(key);
 }
 
-/** Who has begun the task already and may go on. */
+/** Returns the worker that is already running the task and may continue it, or null. */
 export function formerWorker({ state }: Turn, task: Task): WorkerState | null {
   const worker = state.formerRuns.size === 0 ? undefined : state.formerRuns.get(task.key)?.worker;
-  // One that is not ready yet will be asked when it is.
+  // A worker that is not ready yet gets its tasks later, in `takeUpRuns`.
   if (worker === undefined || worker.broughtRuns.length > 0) return null;
   if (worker.link < 0 || !mayContinue(state, worker)) return null;
   if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;
@@ -77,24 +77,24 @@ export function hasFormerRuns({ formerRuns }: EngineState, worker: WorkerState):
 }
 
 /**
- * The task is sent to a worker. One that has begun it keeps its run id and is not told to drop anything: the
- * run may end while the order is on its way.
+ * Resolves a task's former run when the task is sent to a worker. If that worker is running it, the run
+ * keeps its id and is not freed, because it may end while the assignment is in transit.
  *
- * @returns null if it needs a new run id
+ * @returns the run id to reuse, or null if a new one is needed
  */
 export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId | null {
   const { formerRuns } = turn.state;
   const run = formerRuns.size === 0 ? undefined : formerRuns.get(key);
   if (run === undefined) return null;
-  // A worker of any release answers an order with the result that it has.
+  // If the run has ended, even an older worker answers `compute-task` with its stored result.
   if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
   if (run.isDropped) flushFreed(turn);
-  // A worker that does not accept work yet may still take its task from the other one.
+  // Keep the record if its worker is not ready yet, because that worker may still steal the task back.
   if (run.worker === worker || run.worker.broughtRuns.length === 0) formerRuns.delete(key);
   return run.isDropped ? null : run.runId;
 }
 
-/** A worker has a result. @returns whether it keeps it, because its task is yet to be sent there */
+/** Records that a former run has finished. Returns true if the result is kept for a later assignment. */
 export function endedEarly(turn: Turn, key: TaskKey, worker: WorkerState): boolean {
   const run = turn.state.formerRuns.get(key);
   if (run?.worker !== worker) return false;
@@ -106,21 +106,21 @@ export function endedEarly(turn: Turn, key: TaskKey, worker: WorkerState): boole
   return true;
 }
 
-/** A graph that is sent for the first time has this key: what ended early was another task. */
+/** Discards a finished former run when a new graph reuses its key for a different task. */
 export function disownResult(turn: Turn, key: TaskKey): void {
   if (turn.state.formerRuns.get(key)?.hasEnded !== true) return;
   forget(turn, key);
   flushFreed(turn);
 }
 
-/** A run has failed before its task was sent there: the worker need not remember why. */
+/** Frees a former run that failed before its task was assigned, so that the worker drops the error. */
 export function failedEarly(turn: Turn, key: TaskKey, worker: WorkerState): void {
   if (turn.state.formerRuns.get(key)?.worker !== worker) return;
   forget(turn, key);
   flushFreed(turn);
 }
 
-/** Nobody has asked for them in time. */
+/** Drops the former runs that no client has requested in time. */
 export function dropFormerRuns(turn: Turn): void {
   const { formerRuns } = turn.state;
   if (formerRuns.size === 0) return;

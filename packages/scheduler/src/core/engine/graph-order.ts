@@ -1,6 +1,7 @@
-// Static order of a graph: a task runs soon after what it needs, so that results are used and
-// freed before new ones are made. Outputs are walked depth first, the heavier branch first (as for
-// registers in a compiler). Same aim as dask.order; O(n log n), and nothing for a map.
+// Computes a graph's static order, like dask.order. A task runs soon after its dependencies, so that
+// results are consumed and freed before more are produced. The graph is walked depth first from its
+// outputs, heaviest branch first, as in register allocation. This takes O(n log n), and is skipped for
+// graphs without edges.
 
 import type { DependencyRows, TaskKey } from "@acme/protocol";
 
@@ -27,11 +28,11 @@ function hasInnerEdge(size: number, rows: DependencyRows): boolean {
 }
 
 interface Inner extends DependencyRows {
-  /** Tasks that no other needs, those first that stand on what was given first. */
+  /** Tasks without dependents, sorted by the lowest index among them and their ancestors. */
   outputs: Uint32Array;
 }
 
-/** Inner edges with each row sorted by need, largest first; null if there is a cycle. */
+/** Returns the edges within the graph, heaviest dependency first, or null if there is a cycle. */
 function sortedInner(size: number, rows: DependencyRows): Inner | null {
   const { offsets, indices } = rows;
   const dependents = new Uint32Array(size + 1);
@@ -90,8 +91,8 @@ function sortRows(
   };
 }
 
-// What was given first is begun first, and once begun it is finished, though what follows from it
-// was given last. Counted into place: comparing would cost more than all the rest.
+// Orders outputs so that work submitted first starts first, and is completed even if its dependents were
+// submitted last. Uses a counting sort, because a comparison sort would dominate the total cost.
 function outputsByEarliest(size: number, counts: Uint32Array, earliest: Uint32Array): Uint32Array {
   const places = new Uint32Array(size + 1);
   for (let i = 0; i < size; i++) {
@@ -113,7 +114,7 @@ function outputsByEarliest(size: number, counts: Uint32Array, earliest: Uint32Ar
   return outputs;
 }
 
-/** How many values must be held at once to compute a task, if its row is taken in this order. */
+/** Sorts a task's dependencies heaviest first. Returns the peak number of values held to compute it. */
 function sortByNeed(row: Uint32Array, need: Uint32Array): number {
   if (row.length === 0) return 1;
   if (row.length > 1) row.sort((a, b) => (need[b] as number) - (need[a] as number) || a - b);
@@ -123,7 +124,11 @@ function sortByNeed(row: Uint32Array, need: Uint32Array): number {
   return most;
 }
 
-/** @param counts - at `i + 1`, how many of the `size` tasks need number `i`; others are left out */
+/**
+ * Reverses the edges, so that each row lists a task's dependents.
+ *
+ * @param counts - at `i + 1`, the number of dependents of `i`. Indices beyond its end are omitted.
+ */
 function transpose(size: number, rows: DependencyRows, counts: Uint32Array): DependencyRows {
   const needed = counts.length - 1;
   const offsets = new Uint32Array(needed + 1);
@@ -144,7 +149,7 @@ function transpose(size: number, rows: DependencyRows, counts: Uint32Array): Dep
   return { offsets, indices };
 }
 
-/** Depth first from the outputs; a task is numbered once all it needs is numbered. */
+/** Ranks tasks depth first from the outputs, each after all its dependencies. */
 function walk(size: number, inner: Inner, rank: Uint32Array): Uint32Array {
   const { offsets, indices } = inner;
   const cursor = offsets.slice(0, size);
@@ -179,8 +184,10 @@ interface Plan {
 }
 
 /**
- * @param isKnown - whether there is a task of this key already; such a task keeps what it needs
- * @returns 1 for each task that is lost, or null if none is
+ * Finds the tasks that depend, directly or indirectly, on a missing external key.
+ *
+ * @param isKnown - whether a task already exists, in which case it keeps its own dependencies
+ * @returns 1 for each lost task, or null if no external key is missing
  */
 export function lostTasks(plan: Plan, isKnown: (key: TaskKey) => boolean): Uint8Array | null {
   const { keys, externals, rows } = plan;

@@ -1,7 +1,6 @@
-// A graph update in one form, whoever made it, ready to be applied. Native graphs are checked here before
-// anything is changed. A large plan is cut into parts, in the order in which its tasks are to run: what
-// nothing desired needs is left out, what later parts need is held meanwhile and begun at once, so that the
-// last part has no more to set off than the first.
+// Validates native graphs and converts them to a GraphPlan, before any state changes. Also splits large
+// plans into parts, in execution order, omitting tasks that no desired key needs. Tasks needed by later
+// parts are kept alive and started immediately, so that the last part costs no more than the first.
 
 import {
   type DependencyRows,
@@ -17,7 +16,7 @@ import type { EngineState } from "./state.js";
 
 type Spec = NativeGraph["constraints"][number];
 
-/** The running task whose client sent a graph, as far as the plan is concerned. */
+/** Returns the plan field that names the running task, if any, that submitted the graph. */
 export const submittedBy = (key: WireKey | null | undefined): Pick<GraphPlan, "submittedBy"> =>
   key == null ? {} : { submittedBy: taskKey(key) };
 
@@ -82,7 +81,7 @@ function internTemplate(
   return { template, dependencies: one.dependencies };
 }
 
-/** A slab came to life: its templates are known from now on. */
+/** Registers a slab's templates when its first task is created. */
 function keepTemplates(state: EngineState, slab: Slab): void {
   const templates = slab.templates instanceof Template ? [slab.templates] : slab.templates;
   for (const template of new Set(templates)) {
@@ -135,7 +134,7 @@ function buffersOf(graph: NativeGraph, slab: number): Map<number, Uint8Array[]> 
   return found;
 }
 
-/** Increasing offsets that stay within the bytes they point to. */
+/** Checks that the offsets never decrease, and stay within the data. */
 function checkOffsets(offsets: Uint32Array, length: number, end: number): void {
   check(offsets.length === length, `expected ${length} offsets, got ${offsets.length}`);
   for (let i = 1; i < length; i++) {
@@ -144,7 +143,7 @@ function checkOffsets(offsets: Uint32Array, length: number, end: number): void {
   check((offsets[length - 1] as number) <= end, "offsets point behind the data");
 }
 
-/** A view of little-endian words, copied if it does not lie on a word. */
+/** Views a frame as little-endian 32-bit words, copying it if it is not aligned. */
 function words(frame: Uint8Array): Uint32Array {
   check(frame.byteLength % 4 === 0, "offsets are not whole words");
   const bytes = frame.byteOffset % 4 === 0 ? ownedBytes(frame) : frame.slice();
@@ -191,11 +190,11 @@ function withShared(graph: NativeGraph, own: DependencyRows | null): DependencyR
 
 const nowhere = 0xffffffff;
 
-/** @returns null if the graph cannot be cut: its order has a task before one that it needs */
+/** Prepares to split a plan. Returns null if keys or ranks repeat, or a task precedes a dependency. */
 export function cutGraph(plan: GraphPlan): GraphCut | null {
   const { keys, ranks } = plan;
   const n = keys.length;
-  // Who has ranked the tasks knows that no key is there twice.
+  // A plan with ranks is already known to have unique keys.
   if (ranks === null && new Set(keys).size < n) return null;
   const all = ranks === null ? null : inverse(ranks, n);
   if (ranks !== null && all === null) return null;
@@ -220,7 +219,7 @@ export function cutGraph(plan: GraphPlan): GraphCut | null {
   return { plan, isDesired, order, placeOf, externals, lastUse: lastUses(plan, order, placeOf) };
 }
 
-/** 1 for each task and external that something desired needs; null: one comes before what it needs. */
+/** Marks with 1 each task and external that a desired key needs. Null if a task precedes a dependency. */
 function neededFor(
   { keys, externals, rows, ranks }: GraphPlan,
   isDesired: Uint8Array,
@@ -242,7 +241,7 @@ function neededFor(
   return isNeeded;
 }
 
-/** Which task stands where; null if two stand in one place. */
+/** Returns the task index for each rank, or null if a rank is repeated or out of range. */
 function inverse(ranks: ArrayLike<number>, n: number): Uint32Array | null {
   const found = new Uint32Array(n).fill(nowhere);
   for (let index = 0; index < n; index++) {
@@ -271,7 +270,7 @@ function lastUses(
   return last;
 }
 
-/** The tasks from one place to another as a plan of its own; what lies in earlier parts is external. */
+/** Returns the plan for positions `from` to `to`. Tasks of earlier parts become external keys. */
 export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
   const { plan, order, isDesired, lastUse } = cut;
   const indexAt = (place: number) => order[from + place] as number;

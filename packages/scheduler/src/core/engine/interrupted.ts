@@ -1,6 +1,6 @@
-// Tasks whose run was interrupted. Those under way on a lost worker become suspects and run alone from
-// then on: only a task that was alone in a process is to blame for its death. A worker that comes back goes
-// on with what it runs already, so that hours of work are not begun once more elsewhere.
+// Handles tasks whose execution was interrupted. Tasks on a lost worker become "suspects" and are retried
+// alone, because a crash can only be blamed on a task that was alone in its process. A worker that
+// reconnects continues its running tasks, so that hours of work are not repeated elsewhere.
 import { coreLimits } from "../limits.js";
 import { loadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";
@@ -13,16 +13,16 @@ import { log, type Turn } from "./turn.js";
 import { validWorkers } from "./valid-workers.js";
 
 /**
- * A worker was lost unexpectedly with this task under way on it.
+ * Retries or fails a task whose worker was lost unexpectedly.
  *
- * @param wasAlone - with no other
+ * @param wasAlone - true if the worker had no other task
  */
 export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone: boolean): void {
   const rare = rareOf(task);
   const seceded = isSet(task, flag.suspect) && task.processing?.longRunning === true;
   if (task.processing?.isolated === true || seceded) {
-    // Its own process could not have taken the worker down, or others were there; but if it
-    // happens again and again …
+    // The task ran in its own process or beside other tasks, so it is probably not the cause. Give up only
+    // if this keeps happening.
     rare.losses += 1;
     if (rare.losses > coreLimits.isolatedLosses) {
       giveUp(turn, task, worker);
@@ -39,12 +39,12 @@ export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone
   recommend(turn, task, "released");
 }
 
-/** The executor died with this task, and the worker lived to tell. */
+/** Retries or fails a task whose executor died while the worker survived. */
 export function executorDied(turn: Turn, task: Task, worker: WorkerState, last: LastDeath): void {
   const rare = rareOf(task);
   rare.deaths += 1;
   if (rare.deaths > turn.state.settings.allowedFailures) {
-    // It remembers the error until it is told to forget it.
+    // The worker keeps the error until the key is freed there.
     rare.erredOn = [...(rare.erredOn ?? []), worker.address];
     giveUp(turn, task, worker, last);
     return;
@@ -84,12 +84,12 @@ export function placeSuspects(turn: Turn): void {
     if (worker === null) continue;
     worker.reservedFor = task;
     loadChanged(state, worker);
-    // A task that left its slot may wait for this very one.
+    // Do not wait for seceded tasks, because they may be waiting for this task.
     if (worker.busySlots === 0) dispatch(turn, task, worker);
   }
 }
 
-/** The worker reserved for it already, else an empty one, else the one that is done soonest. */
+/** Returns the worker already reserved for a suspect, or else the least occupied unreserved worker. */
 function ownWorker(turn: Turn, task: Task): WorkerState | null {
   let best: WorkerState | null = null;
   for (const worker of validWorkers(turn.state, task.constraint)) {
@@ -100,7 +100,7 @@ function ownWorker(turn: Turn, task: Task): WorkerState | null {
   return best;
 }
 
-/** Gives a worker that accepts work the tasks that it runs already; called when that may have changed. */
+/** Assigns a reconnected worker the tasks that it is already running, once its status allows that. */
 export function takeUpRuns(turn: Turn, worker: WorkerState): void {
   if (worker.broughtRuns.length === 0 || !mayContinue(turn.state, worker)) return;
   const keys = worker.broughtRuns;
@@ -111,7 +111,7 @@ export function takeUpRuns(turn: Turn, worker: WorkerState): void {
   }
 }
 
-/** Tasks that are here already; those that become ready later are placed as usual. */
+/** Sends a ready task to the worker that is running it. Tasks that become ready later use placement. */
 function takeUp(turn: Turn, task: Task): void {
   const { state, processing } = task;
   if (state === "queued" || state === "no-worker") {

@@ -1,6 +1,6 @@
-// What the scheduler knows of tasks, workers and clients, and how they refer to each other. Data only:
-// nothing here decides. Corresponds to dask's TaskState, WorkerState and ClientState. A million tasks
-// exist at once, so each field of theirs is one word, and what few of them need lies in `rare`.
+// The scheduler's data model of tasks, workers and clients, like Dask's TaskState, WorkerState and
+// ClientState. There may be millions of tasks, so each task field is one word, and rarely used fields are
+// in `rare`.
 import {
   type ClientId,
   type ClientToScheduler,
@@ -46,33 +46,33 @@ export type TaskStateName = (typeof stateNames)[number];
 /** Bits of `Task.flags`. */
 export const flag = Object.freeze({
   actor: 1,
-  /** Makes data out of nothing (graphs of Python say so): always a root task. */
+  /** A Dask graph marked the task as producing data without inputs. It is always a root task. */
   dataProducer: 2,
-  /** A dependency is neither known nor coming. */
+  /** A dependency is missing and cannot be recomputed. */
   lostDependencies: 4,
-  /** In the list of tasks to place at the end of the step. */
+  /** The task is in the list of tasks to place at the end of the step. */
   inReady: 16,
-  /** Runs alone from now on: it was on a worker that died. */
+  /** The task was on a worker that died, and must run alone. */
   suspect: 32,
-  /** Touched in this step: validated after it when asked. */
+  /** The task changed in this step, and is checked afterwards if validation is on. */
   touched: 64,
-  /** Queued, but for a worker of its own: not in its constraint's queue. */
+  /** The task is queued for a worker of its own, instead of in its constraint's queue. */
   alone: 128,
-  /** Its value is a collection that Python sends item by item. */
+  /** The result is a collection that Python sends item by item. */
   collection: 256,
-  /** Not a root task, though there are many like it. */
+  /** The task is never treated as a root task, however large its group. */
   neverRoot: 512,
-  /** Nobody waits for it now: it runs after all others. */
+  /** No client is awaiting the task, so it runs after all others. */
   postponed: 1024,
-  /** A running task has submitted it, and probably waits for it. */
+  /** The task was submitted by a running task, which is probably waiting for it. */
   nested: 2048,
-  /** dask's loose restrictions: it goes to the workers that it names, and others may steal it. */
+  /** Dask's loose restrictions: the task goes to a named worker, but others may steal it. */
   loose: 8192,
-  /** Its value could not be sent to a worker: tasks that need it run where it is, if they may. */
+  /** The result could not be transferred, so dependents run on its worker if allowed. */
   pinned: 16384,
 });
 
-/** Four bits above the flags hold the recommended state while a step works through its list. */
+/** The four bits above the flags hold the task's recommended state during a step. */
 export const recommendationShift = 15;
 
 /** Where a task runs, from dispatch until it leaves `processing`. */
@@ -80,32 +80,32 @@ export interface Processing {
   worker: WorkerState;
   sentAtMs: number;
   demand: Demand;
-  /** An input that its worker got from no holder, and when it first said so. */
+  /** An input that the worker failed to fetch, and when it first reported that. */
   missed: { readonly input: Task; readonly sinceMs: number } | null;
   isolated: boolean;
   longRunning: boolean;
-  /** When it left its slot, if it has. */
+  /** When the task seceded, or Infinity if it has not. */
   leftSlotMs: number;
-  /** A steal request is on its way to the worker. */
+  /** The pending steal request, if any. */
   steal: { stimulusId: StimulusId; thief: WorkerState } | null;
-  /** The worker said that it is too late to steal it. */
+  /** True if the worker declined a steal because the task had started. */
   started: boolean;
 }
 
-/** What a task takes of a prefetch window: estimates at dispatch, taken back exactly when it leaves. */
+/** A task's share of a prefetch window. Estimated at dispatch, and later subtracted unchanged. */
 export interface Demand {
-  /** Threads; none once it has left its slot. */
+  /** The number of threads, or 0 once the task has seceded. */
   readonly slots: number;
   readonly resources: ReadonlyMap<string, number> | undefined;
-  /** Expected time, transfers included, and the part of its run that lies within the window. */
+  /** The expected time including transfers. `timeUs` is the run time counted against the window. */
   readonly workUs: number;
   readonly timeUs: number;
-  /** Memory that it will add to the worker, and memory of the inputs that it keeps there. */
+  /** Memory that the task will add to the worker. `inputBytes` is the inputs that it keeps there. */
   readonly bytes: number;
   readonly inputBytes: number;
 }
 
-/** The sum of demands on the threads or on one resource, each multiplied by the amount that it needs. */
+/** The total demand on the threads or on one resource, weighted by the amount that each task needs. */
 export class Usage {
   /** Counted for resources only. */
   tasks = 0;
@@ -116,28 +116,28 @@ export class Usage {
   inputBytes = 0;
 }
 
-/** What is in the prefetch window of a worker. */
+/** The total demand of the tasks in a worker's prefetch window. */
 export class Load {
   readonly threads = new Usage();
   readonly resources = new Map<string, Usage>();
 }
 
-/** What few tasks need. */
+/** Fields that few tasks need. */
 export class Rare {
   exception: Uint8Array | Serialized | Pickled | null = null;
   traceback: Uint8Array | Serialized | Pickled | null = null;
   exceptionText = "";
   tracebackText = "";
-  /** What it was called with, as far as its worker tells. */
+  /** The task's arguments, if its worker reported them. */
   argumentsText: string | null = null;
-  /** The task whose error this one inherited; itself when it raised. */
+  /** The task that caused the error, which may be this task itself. */
   blame: Task | null = null;
   erredOn: string[] | null = null;
   /** Deaths of an executor or worker that count against this task alone. */
   deaths = 0;
   /** Workers lost while this task ran isolated in them. */
   losses = 0;
-  /** What it had before it was postponed. */
+  /** The task's priority before it was postponed. */
   userPriority = 0;
   annotations: unknown = null;
   metadata: unknown = null;
@@ -145,12 +145,12 @@ export class Rare {
 
 export class Task {
   state: TaskStateName = "released";
-  /** Counts up over all graphs; lower runs first within a user priority. */
+  /** Increases across all graphs. Within a user priority, lower values run first. */
   order = 0;
   /** Larger runs first. */
   userPriority = 0;
   flags = 0;
-  /** How to run it: a slab, in which `item` is its place. */
+  /** The slab that holds the task's run spec, at index `item`. */
   spec: Slab | PickledSpecs | null = null;
   item = 0;
   dependencies: Relation<Task> = null;
@@ -163,9 +163,9 @@ export class Task {
   whoHas: Relation<WorkerState> = null;
   queue: ReadyQueue | null = null;
   processing: Processing | null = null;
-  /** Of the latest attempt; −1 before the first. */
+  /** The id of the latest attempt, or −1 before the first. */
   runId = -1 as RunId;
-  /** −1: unknown. */
+  /** The size of the result, or −1 if unknown. */
   nbytes = -1;
   retries = 0;
   rare: Rare | null = null;
@@ -187,19 +187,19 @@ export class Task {
 
 export const isSet = (task: Task, bit: number): boolean => (task.flags & bit) !== 0;
 
-/** The rare part, made at first use. */
+/** Returns a task's rarely used fields, allocating them on first use. */
 export function rareOf(task: Task): Rare {
   task.rare ??= new Rare();
   return task.rare;
 }
 
-/** Smaller runs first: user priority, then order. */
+/** Compares tasks in execution order: by user priority, then by `order`. */
 export function byPriority(a: Task, b: Task): number {
   return b.userPriority - a.userPriority || a.order - b.order;
 }
 
 interface KnownTemplate {
-  /** Tasks under way on this worker that use it. */
+  /** The number of this worker's tasks that use the template. */
   inFlight: number;
   readonly bytes: number;
 }
@@ -207,29 +207,29 @@ interface KnownTemplate {
 export class WorkerState {
   readonly address!: WorkerAddress;
   readonly host!: string;
-  /** −1 once it is gone. */
+  /** The worker's connection, or −1 once the worker has been removed. */
   link!: Link;
   readonly name!: string | number;
   readonly serverId!: string | null;
   readonly nanny!: string | null;
   readonly lang!: string;
-  /** Version of our additions that it speaks; 0: a Python worker. */
+  /** The worker's version of acme's protocol extensions, or 0 for a Python worker. */
   readonly acme!: number;
   status!: WorkerStatus;
-  /** Why it is paused, in its own words; null: it is not, or did not say. */
+  /** The reason that the worker reported for being paused, if any. */
   pauseReason: string | null = null;
   nthreads!: number;
   memoryLimitBytes!: number | null;
   resources!: Map<string, number>;
-  /** As registered, for `identity`. */
+  /** Registration details, which `identity` returns. */
   details!: ReadonlyMap<string, unknown>;
   metrics!: ReadonlyMap<string, unknown>;
   extra!: ReadonlyMap<string, unknown>;
   readonly versions!: PeerVersions;
   lastSeenMs!: number;
-  /** When its machine was last looked for because it was silent. */
+  /** When the worker's machine was last probed after missed heartbeats. */
   probedMs = 0;
-  /** What its process takes beside the values it holds, over the last while. */
+  /** Recent samples of the process's memory use, excluding stored results. */
   unmanaged: UnmanagedMemory[] = [];
   hasWhat: Set<Task> = new Set();
   heldBytes = 0;
@@ -237,23 +237,23 @@ export class WorkerState {
   processing: Set<Task> = new Set();
   longRunning = 0;
   readonly load = new Load();
-  /** Tasks that wait in the scheduler for this worker; no queue is empty. */
+  /** The local queues of tasks waiting in the scheduler for this worker. None is empty. */
   readonly queues = new Map<Constraint, ReadyQueue>();
-  /** At its last heartbeat a thread was idle while an input was long overdue. */
+  /** True if, at the last heartbeat, a thread was idle while an input was long overdue. */
   stalled = false;
-  /** The index of open workers of its language. */
+  /** The index of this language's workers that have room for tasks. */
   readonly open!: Buckets;
-  /** Place in the index of open workers; −1: not in it. */
+  /** The worker's bucket in `open`, or −1 if it is not listed there. */
   bucket = -1;
-  /** By id, in order of last use: a function that comes again later is the same one there. */
+  /** The templates cached on the worker, by content id, least recently used first. */
   templates: Map<string, KnownTemplate> = new Map();
-  /** It leaves because it was asked to or said so: no task becomes suspect. */
+  /** True if the worker is leaving deliberately, so that its tasks do not become suspects. */
   leaving = false;
   /** A suspect that gets this worker to itself. */
   reservedFor: Task | null = null;
-  /** Steal requests that would bring work to it. */
+  /** The number of pending steal requests for which this worker is the thief. */
   stealsComing = 0;
-  /** What it ran when it registered, until it accepts work. */
+  /** The tasks that were running at registration. Cleared once the worker accepts work. */
   broughtRuns: TaskKey[] = [];
 
   constructor(said: WorkerFacts) {
@@ -271,7 +271,7 @@ export class WorkerState {
   }
 }
 
-/** What is known of a worker when it has registered. */
+/** The fields that are known when a worker registers. */
 type WorkerFacts = Pick<
   WorkerState,
   | ("address" | "host" | "link" | "name" | "serverId" | "nanny" | "lang" | "acme" | "status")
@@ -279,85 +279,85 @@ type WorkerFacts = Pick<
   | ("lastSeenMs" | "open")
 >;
 
-/** A graph update in one form, whoever made it, ready to be applied. */
+/** A graph update from an acme or Dask client, normalized and ready to apply. */
 export interface GraphPlan {
   readonly keys: readonly TaskKey[];
   readonly externals: readonly TaskKey[];
   /** Indices below `keys.length` are keys, the others externals. */
   readonly rows: DependencyRows | null;
   readonly desired: readonly number[] | "all";
-  /** Place of each task when they run one by one; null: not known yet. */
+  /** Each task's position in the execution order, or null if not computed yet. */
   readonly ranks: ArrayLike<number> | null;
-  /** Making a task of it takes a step as long as so many keys. */
+  /** The cost of creating one task, against the step's budget of keys. */
   readonly keysPerTask: number;
-  /** An earlier scheduler had it: workers may hold its results. */
+  /** True if an earlier scheduler had this graph, so workers may hold its results. */
   readonly isAgain?: boolean;
-  /** The running task that submitted it. */
+  /** The running task that submitted the graph. */
   readonly submittedBy?: TaskKey | undefined;
-  /** Of a part: what later parts need, tasks of the whole graph, and how many are in earlier parts. */
+  /** For a part: tasks `held` for later parts, the size `of` the graph, and the tasks `before` it. */
   readonly part?: {
     readonly held: readonly number[];
     readonly of: number;
     readonly before: number;
   };
-  /** Where the run specs of its tasks lie. */
+  /** The slabs that hold the tasks' run specs. */
   readonly slabs: readonly Items[];
   constraintOf(index: number): ConstraintSpec;
-  /** Fills in what is particular to one new task. */
+  /** Sets a new task's own fields, such as its run spec and priority. */
   fill(task: Task, index: number): void;
 }
 
 /** A large graph that is applied part by part. */
 export interface GraphCut {
   readonly plan: GraphPlan;
-  /** By index: 1 where the client desires it. */
+  /** 1 for each task index that the client desires. */
   readonly isDesired: Uint8Array;
-  /** Indices of the tasks that something desired needs, in the order in which they are applied. */
+  /** The indices of the tasks needed for the desired keys, in the order they are applied. */
   readonly order: Uint32Array;
-  /** Place of each task in that order; `nowhere`: nothing needs it. */
+  /** Each task's position in `order`, or `nowhere` if the task is not needed. */
   readonly placeOf: Uint32Array;
-  /** Per place the last one that needs it, its own if none does; null: no task needs another. */
+  /** For each position, that of its last dependent, or itself. Null if the graph has no edges. */
   readonly lastUse: Uint32Array | null;
   /** Needed tasks outside of the graph. */
   readonly externals: readonly TaskKey[];
 }
 
-/** What a client has asked for and that must wait: for its turn, or for what comes before it. */
+/** An item of work in a client's queue. */
 export type Pending =
   | { readonly type: "message"; readonly message: ClientToScheduler }
-  /** Tasks of a large graph, by their places. */
+  /** One part of a large graph, as a range of positions. */
   | { readonly type: "part"; readonly cut: GraphCut; readonly from: number; readonly to: number }
-  /** Whoever put it there takes it out: nothing goes on before. */
+  /** Blocks the queue until the feature that added this item removes it. */
   | { readonly type: "blocked"; readonly by: number };
 
 export class ClientState {
   readonly id: ClientId;
-  /** −1: no connection (it lingers, or it is a pseudo-client). */
+  /** The connection, or −1 for a disconnected client or a pseudo-client. */
   link: Link = -1;
   acme = 0;
-  /** Release of dask that it runs, if it is a Python client. */
+  /** The Dask version of a Python client. */
   dask: string | null = null;
   packages: ReadonlyMap<string, unknown> | null = null;
   wants = new TaskSet<Task>();
-  /** Keys of data that it scatters anew: a release that comes now is one of the earlier data. */
+  /** Keys being scattered again. Their releases are ignored, since they refer to the old data. */
   renewed: Set<TaskKey> | null = null;
-  /** Data that it has released lately, and when: only of dask's clients, which may scatter it anew at once. */
+  /** When a Dask client recently released each scattered key, in case it scatters the key again. */
   releasedData: Map<TaskKey, number> | null = null;
-  /** Keys are released at this time unless it comes back; Infinity: connected. */
+  /** When the client is removed unless it reconnects. Infinity while it is connected. */
   lingerUntilMs = Number.POSITIVE_INFINITY;
-  /** A task has opened it, as its graphs say. */
+  /** True if the client runs inside a task. */
   isOfTask = false;
-  /** The latest graph update applied; they come in order, also after a reconnect. */
+  /** The latest graph update applied. Updates arrive in order, even after a reconnect. */
   sequenceDone = -1;
-  /** It has said all that it wants. */
+  /** True once the client has sent the full list of its desired keys. */
   isKnown = false;
-  /** First-in-first-out: nothing overtakes a graph that is not applied yet. */
+  /** Queued work, in order, so that no message overtakes an unapplied graph. */
   pending: Pending[] = [];
-  /** It is gone for good, and what it wanted is being released. */
+  /** True if the client has been removed, and its keys are being released. */
   departed = false;
-  /** Wants, in its place, what the parts of a graph still need of each other. */
+  /** A placeholder client that keeps tasks alive for the later parts of a large graph. */
   hold: ClientState | null = null;
-  /** Unsent bytes on its link, as last told. */
+  /** Unsent bytes on the client's connection, as last reported by the shell. */
   backlogBytes = 0;
 
   constructor(id: ClientId) {
@@ -367,24 +367,24 @@ export class ClientState {
 
 export class TaskPrefix {
   readonly name: string;
-  /** Average of runs in microseconds; −1 unknown. */
+  /** The average task duration in microseconds, or −1 if unknown. */
   durationUs = -1;
   /** Longest running time seen in heartbeats, for prefixes that never finished. */
   runningUs = 0;
-  /** The size of its latest result, and the time to fetch that. */
+  /** The size of the latest result. `resultTransferUs` is the time needed to fetch it. */
   resultBytes = 0;
   resultTransferUs = 0;
-  /** What is assumed as long as nothing is known. */
+  /** The duration that is assumed until one has been measured. */
   readonly unknownUs: number;
   /** Live tasks. */
   size = 0;
   /** Live tasks by the code of their state. */
   states: number[] = new Array<number>(8).fill(0);
-  /** Tasks that are ready and that no worker has, by their language. */
+  /** The number of ready but unassigned tasks, by language. */
   readonly unplaced: Map<string | undefined, number> = new Map();
-  /** Tasks made since there was none. */
+  /** Tasks created since the prefix last had no tasks. */
   made = 0;
-  /** Failures since then, of tasks that nobody wants any more too. */
+  /** Failures among those tasks, including tasks that have since been forgotten. */
   failed = 0;
 
   constructor(name: string, unknownMs: number = policyLimits.unknownDurationMs) {
@@ -398,7 +398,7 @@ export class TaskGroup {
   readonly prefix: TaskPrefix;
   /** Live tasks. */
   size = 0;
-  /** Groups that tasks of this one depend on; only as many as matter. */
+  /** The groups that this group depends on, up to the number needed to detect root tasks. */
   dependencies: Set<TaskGroup> = new Set();
 
   constructor(name: string, prefix: TaskPrefix) {
@@ -410,23 +410,23 @@ export class TaskGroup {
 export class Constraint {
   readonly id: string;
   readonly spec: ConstraintSpec;
-  /** Asks for more than a language. */
+  /** True if the constraint requires more than a language. */
   readonly restricted: boolean;
-  /** What a worker has to know of it, in the annotations of its tasks. */
+  /** The parts of the constraint that workers need, sent as task annotations. */
   readonly annotations: ReadonlyMap<string, unknown>;
-  /** Workers that fit and accept work; current when `version` is the state's. */
+  /** Cached eligible workers. Valid while `version` equals the state's `workersVersion`. */
   valid: Set<WorkerState> = new Set();
-  /** The same in an array, to sample from; made when asked for. */
+  /** `valid` as an array for random sampling, built on demand. */
   validList: WorkerState[] | null = null;
   version = -1;
-  /** Where the workers of its language are that have room. */
+  /** The index of this language's workers that have room for tasks. */
   readonly open: Buckets;
   /** Live tasks. */
   size = 0;
   readonly queue: ReadyQueue = new ReadyQueue(this, null);
-  /** Tasks that nobody may run at present, and since when. */
+  /** Tasks without an eligible worker, and when each began to wait. */
   readonly unrunnable: Map<Task, number> = new Map();
-  /** Tasks are queued and nobody may run them, since then; Infinity: somebody may. */
+  /** When the queue was left without an eligible worker, or Infinity if it has one. */
   starvedSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(id: string, spec: ConstraintSpec, open: Buckets) {
@@ -448,7 +448,7 @@ function annotationsOf(spec: ConstraintSpec): Map<string, unknown> {
 export class Buckets {
   sets: Set<WorkerState>[] = Array.from({ length: sixteenths + 1 }, () => new Set());
   size = 0;
-  /** Who finished a task last, unless it has given one back since; perhaps no more idle. */
+  /** The last worker to finish a task, unless it has since returned one. It may be busy again. */
   recent: WorkerState | null = null;
 }
 
@@ -460,17 +460,17 @@ export interface Level {
 }
 
 export class ReadyQueue {
-  /** Largest user priority first. Programs may give each task one of its own. */
+  /** One level per user priority, highest first. A heap, since each task may have its own. */
   levels = new PriorityHeap<Level>();
   levelOf: Map<number, Level> = new Map();
-  /** Tasks that are really queued. */
+  /** The number of queued tasks, excluding stale entries. */
   size = 0;
   /** Entries, stale ones included. */
   entries = 0;
-  /** When its worker last took a task from it. */
+  /** When the queue's worker last took a task from it. */
   servedAtMs = 0;
   readonly constraint: Constraint;
-  /** Null: it is the shared queue of its constraint. */
+  /** The worker of a local queue, or null for the constraint's shared queue. */
   readonly worker: WorkerState | null;
 
   constructor(constraint: Constraint, worker: WorkerState | null) {
@@ -479,7 +479,7 @@ export class ReadyQueue {
   }
 }
 
-/** Bytes beside those that are managed, at one heartbeat. */
+/** A worker's unmanaged memory at one heartbeat. */
 export interface UnmanagedMemory {
   atMs: number;
   bytes: number;
@@ -492,7 +492,7 @@ export function templateOf(task: Task): Template | null {
   return slab.templateAt(task.item);
 }
 
-/** True for tasks of ours on our workers, which can run them alone. */
+/** Checks whether a task has a JavaScript template, so that an acme worker can isolate it. */
 export function isNative(task: Task): boolean {
   const template = templateOf(task);
   return template !== null && !template.isPickle;

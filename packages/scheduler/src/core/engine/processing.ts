@@ -1,12 +1,12 @@
-// Bookkeeping of a task on a worker, from dispatch until it leaves. Everything that is added to the
-// worker's load here is taken back exactly.
+// Accounts for a task in its worker's load while it is `processing`. Exactly the amounts that are added at
+// dispatch are subtracted later.
 import { assert } from "@acme/protocol";
 import { loadChanged } from "../policy/open-workers.js";
 import { book, demandOf } from "../policy/window.js";
 import { type Task, templateOf, type WorkerState } from "./model.js";
 import type { Turn } from "./turn.js";
 
-/** Books a task on a worker. */
+/** Assigns a task to a worker, and adds its demand to the worker's load. */
 export function beginProcessing(
   turn: Turn,
   task: Task,
@@ -33,14 +33,14 @@ export function beginProcessing(
   noteLeader(turn, task);
 }
 
-/** A task that the worker has already started is ahead of those sent earlier, which others may therefore steal. */
+/** Puts an already running task first, so that the tasks sent earlier can be stolen. */
 function addFirst({ processing }: WorkerState, task: Task): void {
   const others = [...processing];
   processing.clear();
   for (const one of [task, ...others]) processing.add(one);
 }
 
-/** Lists a task on one of our workers if it may begin a chain (policy/chains.ts). */
+/** Records a task on an acme worker that may start a chain (see policy/chains.ts). */
 export function noteLeader(turn: Turn, task: Task): void {
   if (task.waiters === 1 && (task.processing?.worker.acme ?? 0) > 0) turn.leaders.push(task);
 }
@@ -61,26 +61,26 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
     if (known !== undefined) known.inFlight -= 1;
   }
   task.processing = null;
-  // Until it turns out to have finished the task, another worker is preferred.
+  // Prefer other workers for now. If the task has finished, `toMemory` sets this again.
   if (worker.open.recent === worker) worker.open.recent = null;
   loadChanged(turn.state, worker);
   return worker;
 }
 
-/** The worker is everybody's again; tasks may have waited for just that. */
+/** Ends a worker's reservation for a suspect, and triggers placement of the waiting tasks. */
 export function unreserve(turn: Turn, worker: WorkerState): void {
   worker.reservedFor = null;
   turn.workersChanged = true;
 }
 
-/** A task left its slot but goes on: it keeps its resources, and nothing else of the window. */
+/** Frees a seceded task's share of the window. The task keeps running, and keeps its resources. */
 export function secede(turn: Turn, task: Task): void {
   const processing = task.processing;
   if (processing === null || processing.longRunning) return;
   const worker = processing.worker;
   processing.longRunning = true;
   processing.leftSlotMs = turn.nowMs;
-  // What it waits for may need this worker.
+  // The subtasks that the task waits for may need this worker.
   if (worker.reservedFor === task) unreserve(turn, worker);
   worker.longRunning += 1;
   book(worker.load, processing.demand, -1);

@@ -1,6 +1,6 @@
-// A scheduler that takes the place of another one is empty. Workers tell it what they hold, and clients send
-// their graphs again. Clients wait a moment at first, so that what workers bring is there when the graphs
-// come, and nothing is computed again that somebody holds.
+// Rebuilds the state after a scheduler restart. Workers report the results that they hold, and clients
+// resubmit their graphs. Client messages are held back during a short "settling" period, so that the
+// workers report first and their results are not recomputed.
 
 import { Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
@@ -15,24 +15,24 @@ import { freeKey, type Turn, wakeBy } from "./turn.js";
 
 const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.heldValuesMs;
 
-/** Somebody came who has had another scheduler. Clients wait once, and not for one that is at work. */
+/** Starts settling when a peer of an earlier scheduler connects. Only once, before any task finishes. */
 export function beginSettling(turn: Turn): void {
   const { recovery, counters } = turn.state;
   if (recovery.settledAtMs > 0 || counters.finished > 0 || turn.nowMs >= endMs(turn)) return;
   recovery.settledAtMs = turn.nowMs + coreLimits.settleMs;
 }
 
-/** Whether somebody may have something that an earlier scheduler has given. */
+/** Checks whether there was an earlier scheduler, whose leases peers may still hold. */
 export const hasPredecessor = ({ state }: Turn): boolean =>
   state.settings.succeeds || state.recovery.settledAtMs > 0;
 
-/** Whether clients have to wait; asks for a step when they need not any more. */
+/** Checks whether client messages must still wait, and if so schedules a step for the deadline. */
 export function isSettling(turn: Turn): boolean {
   const { recovery, workers } = turn.state;
   const { met, workersBefore } = recovery;
   if (turn.nowMs >= recovery.settledAtMs) return false;
   const areHere = workersBefore > 0 && met.size >= workersBefore;
-  // Those who have just come cannot go on with their runs yet.
+  // Also wait for workers that have registered but cannot resume their tasks yet.
   if (areHere && ![...workers.values()].some((worker) => worker.broughtRuns.length > 0)) {
     recovery.settledAtMs = turn.nowMs;
     return false;
@@ -42,9 +42,9 @@ export function isSettling(turn: Turn): boolean {
 }
 
 /**
- * Remembers what a worker holds of an earlier scheduler's time.
+ * Records the results that a worker computed under an earlier scheduler.
  *
- * @returns the other keys that it holds
+ * @returns the worker's other keys
  */
 export function rememberHeld(
   turn: Turn,
@@ -72,7 +72,7 @@ function remember({ held }: Recovery, key: TaskKey, worker: WorkerState, nbytes:
   getOrInsert(held, key, () => ({ workers: new Set<WorkerState>(), nbytes })).workers.add(worker);
 }
 
-/** Nobody has asked for them in time. */
+/** Frees the recovered results that no client has requested in time. */
 export function dropHeld(turn: Turn): void {
   const { recovery, tasks } = turn.state;
   if (recovery.held.size === 0) return;
@@ -88,7 +88,7 @@ export function dropHeld(turn: Turn): void {
   recovery.met.clear();
 }
 
-/** Whether a worker that is still here holds a value which no task stands for yet. */
+/** Checks whether a connected worker holds a recovered result that has no task yet. */
 export const isHeld = ({ state }: Turn, key: TaskKey): boolean =>
   [...(state.recovery.held.get(key)?.workers ?? [])].some(isHere);
 
@@ -102,7 +102,7 @@ function take(turn: Turn, key: TaskKey): HeldValue | null {
   return found === undefined || workers.size === 0 ? null : { ...found, workers };
 }
 
-/** A new task whose result may be there. That of another graph with the same key does not count. */
+/** Attaches a recovered result to a resubmitted task. Frees it if a new graph merely reuses the key. */
 export function takeResult(turn: Turn, task: Task, isAgain: boolean): void {
   const found = take(turn, task.key);
   if (found === null) return;
@@ -113,7 +113,7 @@ export function takeResult(turn: Turn, task: Task, isAgain: boolean): void {
   } else for (const worker of found.workers) freeKey(turn, worker, task.key);
 }
 
-/** The task of this key, also if it is only a value that a worker has brought. */
+/** Looks up a task, creating it if a worker holds a recovered result for its key. */
 export function findTask(turn: Turn, key: TaskKey): Task | undefined {
   const known = turn.state.tasks.get(key);
   if (known !== undefined || turn.state.recovery.held.size === 0) return known;
@@ -131,7 +131,7 @@ function hold(turn: Turn, task: Task, { workers, nbytes }: HeldValue): void {
 
 type Failure = NonNullable<UpdateGraph["failed"]> extends ReadonlyMap<number, infer F> ? F : never;
 
-/** The client knows how this task has failed: it need not fail again. */
+/** Restores a failure reported by the client, so that the task does not run again. */
 export function noteFailure(task: Task, failure: Failure): void {
   const { exception, traceback, exception_text, traceback_text } = failure;
   const rare = rareOf(task);

@@ -1,5 +1,5 @@
-// Who holds which value: both directions at once, with bytes per worker. Also keeps the list of
-// results that a leaving worker is the only one to hold.
+// Tracks which workers hold which results, and the bytes stored per worker. Also maintains the list of
+// results that must be copied off retiring workers.
 import { taskKey, type WireKey } from "@acme/protocol";
 import { bytesOf } from "../policy/estimates.js";
 import { added, copyOf, each, firstOf, has, removed, sizeOf } from "./collections.js";
@@ -9,7 +9,7 @@ import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, type Turn } from "./turn.js";
 
-/** A worker holds the value of a task. */
+/** Records that a worker holds a task's result. */
 export function addReplica(turn: Turn, task: Task, worker: WorkerState): void {
   if (has(task.whoHas, worker)) return;
   task.whoHas = added(task.whoHas, worker);
@@ -20,13 +20,13 @@ export function addReplica(turn: Turn, task: Task, worker: WorkerState): void {
   if (turn.state.retiring.size > 0) noteRescue(turn, task);
 }
 
-/** It is an actor of this worker; what other workers hold of it is a handle. */
+/** Checks whether the task is an actor hosted by this worker. Other workers only hold handles. */
 const livesOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
   isSet(task, flag.actor) && state.actors.get(task) === worker;
 
 /**
- * It runs the language in which the value was made. What others hold is a translation, which may
- * say less: it does not stand in for the last original.
+ * Checks whether a worker has the language in which a value was created. Other workers hold a converted
+ * copy, which may have lost information and so cannot replace the last original.
  */
 export const isOriginal = (task: Task, { lang }: WorkerState): boolean =>
   (task.constraint.spec.lang ?? lang) === lang;
@@ -46,7 +46,7 @@ export function removeAllReplicas(turn: Turn, task: Task): void {
   for (const worker of copyOf(task.whoHas)) removeReplica(turn, task, worker);
 }
 
-/** The size became known: the holders' sums follow. */
+/** Sets the size of a result, and updates the totals of the workers that hold it. */
 export function setBytes(task: Task, bytes: number): void {
   const before = bytesOf(task);
   task.nbytes = bytes;
@@ -54,7 +54,10 @@ export function setBytes(task: Task, bytes: number): void {
   if (change !== 0) for (const worker of each(task.whoHas)) worker.heldBytes += change;
 }
 
-/** Workers of ours look after their copies themselves. Of more than two the others were looked at. */
+/**
+ * Records a task with several replicas if one is on a Python worker; acme workers manage their own copies.
+ * From the third replica on, only the newest needs checking.
+ */
 function noteReplicated(turn: Turn, task: Task, latest: WorkerState): void {
   const copies = sizeOf(task.whoHas);
   if (copies < 2) return;
@@ -75,7 +78,7 @@ function noteRescue(turn: Turn, task: Task): void {
   }
 }
 
-/** A replica is gone; without the last one the task is released, pure data forgotten. */
+/** Removes a replica. After the last, the task is released, or forgotten if it cannot be recomputed. */
 export function dropReplica(turn: Turn, task: Task, worker: WorkerState): void {
   const isLostActor = livesOn(turn.state, task, worker);
   removeReplica(turn, task, worker);
@@ -86,7 +89,7 @@ export function dropReplica(turn: Turn, task: Task, worker: WorkerState): void {
 const isToRunOn = ({ state }: Turn, task: Task, worker: WorkerState): boolean =>
   task.processing?.worker === worker || state.ahead.get(task) === worker;
 
-/** The worker holds copies that it fetched. Copies of what is not in memory are dropped. */
+/** Registers replicas that a worker has fetched, and frees any that are no longer needed. */
 export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[]): void {
   for (const wire of keys) {
     const key = taskKey(wire);

@@ -19,7 +19,7 @@ export function noteRunningJobs(turn: Turn, { jobs, job, started = [] }: Running
   if (job !== undefined) reserve(turn, job, started.map(taskKey));
 }
 
-/** Reserves the tasks of a worker that is removed for its silence. One that closed its connection is dead. */
+/** Reserves the tasks of a worker removed for missing heartbeats. A closed connection means it died. */
 export function reserveIfSilent(turn: Turn, worker: WorkerState, started: readonly Task[]): void {
   if (turn.nowMs - worker.lastSeenMs < coreLimits.silentMs) return;
   const keys = started.map(({ key }) => key);
@@ -31,7 +31,7 @@ function reserve({ state }: Turn, job: string, keys: readonly TaskKey[]): void {
   for (const key of keys) state.reserved.set(key, { job, untilMs: Number.POSITIVE_INFINITY });
 }
 
-/** A worker has registered, and has said which tasks it is running. */
+/** Sets a deadline on a job's reservations, now that one of its workers has registered again. */
 export function noteReturn({ state, nowMs }: Turn, worker: WorkerState): void {
   if (state.reserved.size === 0) return;
   const job = jobOfWorker(String(worker.name));
@@ -46,7 +46,7 @@ export function noteReturn({ state, nowMs }: Turn, worker: WorkerState): void {
   }
 }
 
-/** Lets tasks start again whose earlier attempt is known to be over. */
+/** Reschedules reserved tasks once their earlier attempt is known to have ended. */
 export function releaseReserved(turn: Turn): void {
   const { reserved, runningJobs, tasks } = turn.state;
   if (reserved.size === 0) return;

@@ -1,6 +1,6 @@
-// Where tasks may run, as far as that changes after submission, and tasks that nobody may run: who wants
-// them is told when it takes workers of another language, or when nobody will come at all; they fail
-// after a while if the settings say so (dask's no-workers-timeout).
+// Handles changes to restrictions and resources, and tasks without an eligible worker. Clients are warned
+// if their tasks need another language, or if no worker will ever start. Such tasks fail after Dask's
+// no-workers-timeout, if that is set.
 import { taskKey, type WireKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -27,7 +27,7 @@ export function setResources(
   }
 }
 
-/** Tasks that run keep running; the others are placed anew. null lifts the restriction. */
+/** Changes which workers may run tasks; null lifts the restriction. Running tasks are not moved. */
 export function setRestrictions(
   turn: Turn,
   restrictions: ReadonlyMap<WireKey, string | readonly string[] | null>,
@@ -37,7 +37,7 @@ export function setRestrictions(
     const task = turn.state.tasks.get(taskKey(wire));
     if (task === undefined) continue;
     if (task.state === "queued" || task.state === "no-worker") recommend(turn, task, "released");
-    // Out of its queue before the queue changes.
+    // This applies the release first, so that the task leaves its queue before its constraint changes.
     changeWorkers(turn, task, typeof workers === "string" ? [workers] : workers);
   }
   runTransitions(turn);
@@ -61,8 +61,8 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
 }
 
 /**
- * Tells clients, once each, that their tasks wait for workers of a language that none of those speaks
- * which are here. Any that join will do: nothing fails.
+ * Warns each client once if its tasks need a language that no connected worker runs. The tasks do not fail,
+ * because a suitable worker may still join.
  */
 export function tellUnserved(turn: Turn): void {
   const { state, nowMs } = turn;
@@ -75,7 +75,7 @@ export function tellUnserved(turn: Turn): void {
       state.unserved.delete(constraint);
       continue;
     }
-    // While there is nobody at all, workers are on their way, or that is seen at once.
+    // With no workers at all, skip the warning: they are still starting, or the problem is obvious.
     const mayCome = state.workers.size === 0 && why === null;
     if (mayCome) wait.lookMs = nowMs + coreLimits.unservedMs;
     else if (nowMs >= wait.lookMs) {
@@ -86,14 +86,14 @@ export function tellUnserved(turn: Turn): void {
   }
 }
 
-/** Looks after the tasks of a constraint that nobody may run. */
+/** Starts watching a constraint if it has no eligible worker. */
 export function watchUnserved({ state, nowMs }: Turn, constraint: Constraint): void {
   if (constraint.spec.lang === undefined || state.unserved.has(constraint)) return;
   if (validWorkers(state, constraint).size > 0) return;
   state.unserved.set(constraint, { lookMs: nowMs + coreLimits.unservedMs, informed: new Set() });
 }
 
-/** @param why - there is nobody, and why nobody comes */
+/** @param why - the reason why no worker will ever start, or null if some exist or may start */
 function tellOf(
   turn: Turn,
   constraint: Constraint,
@@ -117,7 +117,7 @@ function tellOf(
             ? `${task.key} waits for a worker, and none will come: ${why}`
             : `${task.key} waits for a ${name} worker, and no worker here is one: ${how}`;
         log(turn, { level: "info", event: "no-worker", text, client: client.id });
-        // Python's clients print what comes as such an event, and ours do.
+        // Both Dask and acme clients print the events of the topic "warn".
         toClient(turn, client, { op: "event", topic: "warn", event: [turn.nowMs / 1000, text] });
       }
     }
@@ -137,7 +137,7 @@ const ways: Readonly<Record<string, readonly [name: string, how: string]>> = {
   ],
 };
 
-/** Who wants a task, or something that needs it. */
+/** Returns the clients that desire a task, or else those of its nearest desired dependent. */
 function clientsOf(task: Task): Set<ClientState> {
   const clients = new Set<ClientState>();
   const seen = new Set([task]);
@@ -189,7 +189,7 @@ function fail(turn: Turn, task: Task, waitedMs: number): void {
   recommend(turn, task, "erred");
 }
 
-/** What kind of worker a constraint asks for, in words. */
+/** Describes the kind of worker that a constraint requires, for messages. */
 export function wanted({ spec }: Constraint): string {
   const parts: string[] = [];
   if (spec.workers !== undefined) parts.push(`named ${spec.workers.join(" or ")}`);
@@ -212,11 +212,11 @@ export function expectWorkers(state: EngineState, request: Expect): void {
   state.expected.set(cluster, { coming, why, never });
   const [oldest] = state.expected.keys();
   if (state.expected.size > coreLimits.expectingClusters) state.expected.delete(oldest as string);
-  // Whoever waits for the first worker is to know at once.
+  // Warn clients that are waiting for the first worker immediately.
   if (never) for (const wait of state.unserved.values()) wait.lookMs = state.nowMs;
 }
 
-/** Null: nobody has said anything. */
+/** Combines the reports of all cluster managers. Returns null if there are none. */
 export function expectedWorkers({ expected }: EngineState): ExpectedWorkers | null {
   if (expected.size === 0) return null;
   const all = [...expected.values()];
@@ -227,7 +227,7 @@ export function expectedWorkers({ expected }: EngineState): ExpectedWorkers | nu
   };
 }
 
-/** Why there is no worker, and none will come; null: there are some, or they may come. */
+/** Returns the reason why no worker will ever start, or null if workers exist or may still start. */
 function whyNoneComes(state: EngineState): string | null {
   if (state.workers.size > 0) return null;
   const expected = expectedWorkers(state);

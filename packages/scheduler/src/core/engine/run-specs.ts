@@ -1,5 +1,5 @@
-// How tasks are run, as the scheduler keeps it: bytes that it never opens. Like tasks of our clients share a
-// template, and their arguments lie side by side in a slab; those of Python's have a pickle each.
+// Stores run specs as opaque bytes. Similar tasks from acme clients share a template, and their arguments
+// are packed into one buffer, called a slab. Tasks from Python clients have one pickle each.
 import {
   type PayloadHeader,
   Pickled,
@@ -14,9 +14,9 @@ export class Template {
   readonly name: string;
   readonly body: Serialized;
   readonly bytes: number;
-  /** Live slabs that use it. */
+  /** The number of live slabs that use this template. */
   slabs = 0;
-  /** Tasks that were made with it, and how often one went to a worker. */
+  /** The number of tasks created with this template. `sent` counts their dispatches. */
   tasks = 0;
   sent = 0;
 
@@ -28,8 +28,8 @@ export class Template {
   }
 
   /**
-   * True if its tasks are for Python: the body is then the head and the tail of a pickle, and memory
-   * that goes with it, and an item is what stands between.
+   * True for Python tasks. The body then holds a pickle's prefix, suffix and out-of-band buffers, and a
+   * task's item goes between the prefix and the suffix.
    */
   get isPickle(): boolean {
     return this.body.header.get("serializer") === "pickle";
@@ -37,8 +37,9 @@ export class Template {
 }
 
 /**
- * The bytes of tasks that came together, an item each. A few tasks do not keep those of all others: a loop
- * may send the same data with each graph, or keep one future of each map.
+ * The run specs of tasks that were submitted together, one item per task. The storage is compacted, so that
+ * a few live tasks do not retain all of it. This matters when a loop resends the same data or keeps one
+ * future per map.
  */
 export abstract class Items {
   /** Tasks that are not forgotten. */
@@ -47,10 +48,10 @@ export abstract class Items {
   #bytes: Uint8Array;
   readonly #references: Uint32Array | null;
   readonly #buffers: Map<number, readonly Uint8Array[]> | null;
-  /** 1 where an item has a task; null: all together are too small to care. */
+  /** 1 for each item with a live task. Null if the slab is too small to be worth compacting. */
   readonly #isUsed: Uint8Array | null;
   #usedBytes = 0;
-  /** As they came, or after the latest compacting. */
+  /** The original size, or the size after the latest compaction. */
   #keptBytes: number;
   #isSealed = false;
 
@@ -81,7 +82,7 @@ export abstract class Items {
     return frames === undefined ? small : small + bytesOf(frames);
   }
 
-  /** A task gets an item. */
+  /** Marks an item as used by a task. */
   use(item: number): void {
     this.live += 1;
     if (this.#isUsed === null) return;
@@ -89,7 +90,7 @@ export abstract class Items {
     this.#usedBytes += this.sizeAt(item);
   }
 
-  /** No further task will: the others were known before, or nobody needs them. */
+  /** Declares that no more items will be used, because their tasks already exist or are not needed. */
   seal(): void {
     const isUsed = this.#isUsed;
     if (isUsed === null) return;
@@ -98,7 +99,7 @@ export abstract class Items {
     this.#compactIfSparse(isUsed);
   }
 
-  /** The task of an item is forgotten. */
+  /** Releases the item of a forgotten task. */
   leave(item: number): void {
     this.live -= 1;
     if (this.#isUsed === null) return;
@@ -112,7 +113,7 @@ export abstract class Items {
     return this.#bytes.subarray(this.#offsets[item], this.#offsets[item + 1]);
   }
 
-  /** Into new memory: messages that have not left yet refer to the old. */
+  /** Copies the used items to a new buffer, because unsent messages may still refer to the old one. */
   #compactIfSparse(isUsed: Uint8Array): void {
     if (this.live === 0 || this.#keptBytes < coreLimits.compactedBytes) return;
     if (this.#usedBytes > this.#keptBytes * coreLimits.compactedShare) return;
@@ -138,7 +139,7 @@ export abstract class Items {
 const bytesOf = (frames: readonly Uint8Array[]): number =>
   frames.reduce((sum, { length }) => sum + length, 0);
 
-/** Frames may be views of the message that brought them. What items share stays shared. */
+/** Copies small views, so that they do not retain the whole message. Shared frames stay shared. */
 function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
   const placeOf = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
   const viewsOf = new Map<ArrayBufferLike, Map<string, Uint8Array>>();
@@ -155,7 +156,7 @@ function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
   for (const [item, frames] of buffers) buffers.set(item, frames.map(kept));
 }
 
-/** Of our clients: an item has the arguments of one call. */
+/** Run specs from an acme client. Each item holds the arguments of one call. */
 export class Slab extends Items {
   /** One for all items, or one per item. */
   readonly templates: Template | readonly Template[];
@@ -172,14 +173,14 @@ export class Slab extends Items {
     return templates instanceof Template ? templates : (templates[item] as Template);
   }
 
-  /** The large buffers of an item as they travel. */
+  /** Returns an item's large buffers as a payload, or null if it has none. */
   buffersPayload(item: number): Serialized | null {
     const frames = this.buffersAt(item);
     return frames === undefined ? null : new Serialized(this.#buffersHeader ?? {}, frames);
   }
 }
 
-/** Of Python's clients: an item is the header of a payload, of which nothing is copied. */
+/** Run specs from a Python client. Each item is a payload header, which is sent without copying. */
 export class PickledSpecs extends Items {
   payload(item: number): Pickled {
     return new Pickled(this.bytesAt(item), this.buffersAt(item) ?? []);

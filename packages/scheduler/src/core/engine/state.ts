@@ -1,6 +1,6 @@
-// The state of the engine: its tables and indexes, what it counts, and the latest transitions and lines of
-// the log. Only the core changes it; others read through `view.ts`. What features remember, each of them
-// adds (features/table.ts).
+// The engine's state: tables, indexes, counters, and recent transitions and log lines. Only the core
+// modifies it, and other code reads it through `view.ts`. Features add their own state in
+// features/table.ts.
 import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
@@ -36,11 +36,11 @@ export class EngineState {
   tasks = new TaskTable<Task>();
   workers: Map<WorkerAddress, WorkerState> = new Map();
   workerOfLink: Map<Link, WorkerState> = new Map();
-  /** Names of workers, as text. */
+  /** Workers by name. */
   aliases: Map<string, WorkerState> = new Map();
   clients: Map<ClientId, ClientState> = new Map();
   clientOfLink: Map<Link, ClientState> = new Map();
-  /** Clients, departed ones included, with something that waits for its turn. */
+  /** Clients with queued work, including removed clients whose keys are still being released. */
   backlog: Set<ClientState> = new Set();
   prefixes: Map<string, TaskPrefix> = new Map();
   groups: Map<string, TaskGroup> = new Map();
@@ -50,7 +50,7 @@ export class EngineState {
   open: Map<string, Buckets> = new Map();
   /** Constraints whose queue holds tasks. */
   queued: Set<Constraint> = new Set();
-  /** Constraints with tasks that nobody may run: when to look again, and who was told. */
+  /** Constraints without an eligible worker, with the next check time and the clients already warned. */
   unserved: Map<Constraint, { lookMs: number; informed: Set<ClientState> }> = new Map();
   /** The local queues of all workers. */
   localQueues: Set<ReadyQueue> = new Set();
@@ -58,47 +58,47 @@ export class EngineState {
   oversubscribed: Set<WorkerState> = new Set();
   /** Workers whose load or queues have changed since the last placement. */
   changedWorkers: Set<WorkerState> = new Set();
-  /** When all idle workers look for tasks to steal again, and when one last found any. */
+  /** When all idle workers next try to steal. `stolenAtMs` is the time of the last successful attempt. */
   nextStealMs = 0;
   stolenAtMs = Number.NEGATIVE_INFINITY;
-  /** Workers that leave in good order. */
+  /** Workers that are shutting down gracefully. */
   retiring: Map<WorkerState, Retirement> = new Map();
-  /** By the name that a cluster has for itself. */
+  /** The workers that each cluster manager expects to start, by cluster name. */
   expected: Map<string, ExpectedWorkers> = new Map();
   totalThreads = 0;
-  /** Raised whenever a worker comes, goes or changes status or resources. */
+  /** Incremented whenever a worker joins, leaves, or changes its status or resources. */
   workersVersion = 0;
   /** Tasks to place at the end of this step; empty between steps. */
   ready: Task[] = [];
-  /** What workers ran when they registered, the oldest first. */
+  /** Tasks that were already running when their workers registered, oldest first. */
   formerRuns: Map<TaskKey, FormerRun> = new Map();
   /** Names of the batch jobs that are running or suspended, as their cluster has reported them. */
   runningJobs: ReadonlySet<string> = new Set();
   /** Tasks that may still be running in a job whose worker is not connected. */
   reserved: Map<TaskKey, { readonly job: string; untilMs: number }> = new Map();
-  /** What an earlier scheduler has left behind. */
+  /** State recovered from an earlier scheduler. */
   recovery = new Recovery();
   /** Suspects that wait for a worker of their own. */
   alone: Set<Task> = new Set();
-  /** Actors, from when they are known until they are forgotten, and where they live. */
+  /** All known actors, each with its host worker, or null if it has none. */
   actors: Map<Task, WorkerState | null> = new Map();
-  /** Tasks that wait for inputs which the worker that has them already is making. */
+  /** Chained tasks that were sent ahead to the worker that is still computing their inputs. */
   ahead: Map<Task, WorkerState> = new Map();
   story = new Story();
   /** The latest lines of the log, oldest first. */
   notices: Notice[] = [];
   counters = new Counters();
-  /** Tasks with more than one copy, some on a worker of Python. */
+  /** Tasks with several replicas, at least one of them on a Python worker. */
   replicated: Set<Task> = new Set();
-  /** Pickles, by name, that every worker of Python gets when it registers. */
+  /** Pickled plugins by name, sent to each Python worker when it registers. */
   workerPlugins: Map<string, Uint8Array>;
-  /** Differences between versions that have been told. */
+  /** Version mismatches that have already been logged. */
   toldVersions: Set<string> = new Set();
-  /** When the first dropped client is to be removed; Infinity: none is dropped. */
+  /** When the next disconnected client expires, or Infinity if there is none. */
   nextLingerMs = Number.POSITIVE_INFINITY;
-  /** When to look next for silent workers. */
+  /** When to next check for workers that have exceeded their TTL. */
   nextSilenceCheckMs = 0;
-  /** When to look next whether silent workers can be reached. */
+  /** When to next probe the machines of workers that have missed heartbeats. */
   nextProbeMs = 0;
 
   constructor(options: SchedulerOptions) {
@@ -149,7 +149,7 @@ class Counters {
   }
 }
 
-/** Counts that are kept by code, by the names of the states. */
+/** Converts counts indexed by state code to an object keyed by state name. */
 export function byName(counts: readonly number[]): Record<TaskStateName, number> {
   const entries = stateNames.map((name, code) => [name, counts[code]]);
   return Object.fromEntries(entries) as Record<TaskStateName, number>;
@@ -172,7 +172,7 @@ interface StoryEntry {
   atMs: number;
 }
 
-/** First half of an entry, without an object per transition; {@link noteCause} must follow. */
+/** Writes the first half of a story entry without allocating. {@link noteCause} must follow. */
 export function recordAt(story: Story, key: TaskKey, from: TaskStateName, to: TaskStateName): void {
   const at = story.next;
   story.keys[at] = key;
@@ -187,13 +187,13 @@ export function noteCause(story: Story, stimulusId: string, atMs: number): void 
   story.next = at + 1 === coreLimits.storyLength ? 0 : at + 1;
 }
 
-/** When the latest transition was; null: there was none. */
+/** Returns the time of the latest transition, or null if there was none. */
 export function latestMs(story: Story): number | null {
   const { length } = story.atMs;
   return length === 0 ? null : (story.atMs[(story.next + length - 1) % length] as number);
 }
 
-/** Entries that name one of these keys or stimuli, oldest first; null: all. */
+/** Returns the entries for the wanted keys or stimuli (all if null), oldest first. */
 export function storyOf(story: Story, wanted: ReadonlySet<string> | null): StoryEntry[] {
   const found: StoryEntry[] = [];
   const length = story.keys.length;
@@ -226,7 +226,7 @@ export function keepNotice(notices: Notice[], { level, text }: LogEntry, atMs: n
   notices.splice(0, notices.length - coreLimits.noticesKept);
 }
 
-/** A whole number from 0 to below `bound`. */
+/** Returns a seeded random integer from 0 to `bound` − 1. */
 export function randomBelow(state: EngineState, bound: number): number {
   let x = state.random;
   x ^= x << 13;
@@ -236,41 +236,41 @@ export function randomBelow(state: EngineState, bound: number): number {
   return state.random % bound;
 }
 
-/** A worker that leaves: its unique results are copied elsewhere first. */
+/** The graceful shutdown of a worker, whose unique results are first copied to other workers. */
 export interface Retirement {
   worker: WorkerState;
-  /** Results that only it holds: when somebody was asked to copy them (0: nobody yet). */
+  /** Results that still need copying, with the time of the last request (0 if none was sent). */
   rescues: Map<Task, { askedMs: number }>;
-  /** What it runs may end first. */
+  /** True to let running tasks finish first. */
   drain: boolean;
-  /** When nobody can take its results it works on, waits for somebody, or drops them. */
+  /** What the worker does if no other can take its results: resume work, wait, or drop them. */
   untaken: "stay" | "wait" | "drop";
-  /** Told to close once it is safe. */
+  /** True to close the worker once its results are safe. */
   close: boolean;
-  /** Removed here once it is safe. */
+  /** True to remove the worker from the scheduler once its results are safe. */
   remove: boolean;
-  /** It asked for it itself: no way back when nobody can take its results. */
+  /** True if the worker initiated the retirement, which is then never reverted. */
   own: boolean;
-  /** Those with whom it leaves or stays, itself among them: the workers of a job. */
+  /** The workers of one job, including this one, which all leave or all stay. */
   together: readonly WorkerState[];
 }
 
-/** Values of an earlier scheduler's time, which no graph has named yet. */
+/** A result computed under an earlier scheduler, which no graph has claimed yet. */
 export interface HeldValue {
   readonly workers: Set<WorkerState>;
   readonly nbytes: number;
 }
 
 export class Recovery {
-  /** Until then clients wait, so that workers come first; 0: nobody came who has had another scheduler. */
+  /** Clients wait until this time for workers to reconnect. 0 until an earlier scheduler's peer connects. */
   settledAtMs = 0;
   held: Map<TaskKey, HeldValue> = new Map();
-  /** Servers of workers that were here: what they bring later is of this scheduler's time. */
+  /** Server ids of the workers seen so far. Results that they report later belong to this scheduler. */
   met: Set<string> = new Set();
-  /** How many workers the earlier scheduler had; 0: none of them has come. */
+  /** The earlier scheduler's worker count, or 0 until one of its workers registers. */
   workersBefore = 0;
 
-  /** A worker says that it has a value, or that it has dropped it; false: it is none of these. */
+  /** Records that a worker has or has dropped a recovered result. Returns false for any other key. */
   note(key: TaskKey, worker: WorkerState, hasIt: boolean): boolean {
     const workers = this.held.get(key)?.workers;
     if (hasIt) workers?.add(worker);
@@ -279,26 +279,26 @@ export class Recovery {
   }
 }
 
-/** What a worker ran when it registered. */
+/** A task that was already running when its worker registered. */
 export interface FormerRun {
   readonly worker: WorkerState;
-  /** Whoever wants the task comes soon, or not at all. */
+  /** The run is dropped unless a client requests the task by this time. */
   readonly untilMs: number;
   readonly runId: RunId;
-  /** False: the worker is of a release that must be told to drop a run before it is asked for it again. */
+  /** False for older workers, which need `free-keys` before a running task is assigned again. */
   readonly resumes: boolean;
-  /** The worker has its result. */
+  /** True if the run has finished, and the worker holds its result. */
   hasEnded: boolean;
-  /** The worker was told that nobody wants it. */
+  /** True if the worker was told to free the run. */
   isDropped: boolean;
 }
 
-/** Of one cluster, or of all together. */
+/** The workers that one cluster manager, or all of them together, expect to start. */
 export interface ExpectedWorkers {
-  /** So many may still come. */
+  /** The number of workers that may still start. */
   readonly coming: number;
-  /** What keeps those that are not here, in words for people. */
+  /** A message for users that explains why workers are missing. */
   readonly why: string;
-  /** Some that were asked for will never come: the request itself has to change. */
+  /** True if some requested workers will never start unless the request is changed. */
   readonly never: boolean;
 }

@@ -1,5 +1,5 @@
-// Takes a task back from the worker that has it, for another one. The worker is asked first, and the task
-// stays there until it answers. Which task is to move, policy/steal.ts decides.
+// Implements the work-stealing handshake. The task's current worker is asked to release it, and keeps it
+// until it replies. policy/steal.ts chooses which tasks to steal.
 import { taskKey, type WorkerToScheduler } from "@acme/protocol";
 import { recallAfter } from "../policy/chains.js";
 import { takesTasks } from "../policy/open-workers.js";
@@ -11,7 +11,7 @@ import { runTransitions } from "./transitions.js";
 import { flushFreed, stimulate, type Turn, toWorker } from "./turn.js";
 import { mayRunOn } from "./valid-workers.js";
 
-/** Asks whoever has the task to give it up; it stays there until the answer comes. */
+/** Asks a task's worker to release it for `thief`. The task stays assigned until the reply. */
 export function requestSteal(turn: Turn, task: Task, thief: WorkerState): void {
   const processing = task.processing;
   if (processing === null) return;
@@ -30,7 +30,7 @@ export function requestSteal(turn: Turn, task: Task, thief: WorkerState): void {
 
 type StealResponse = Extract<WorkerToScheduler, { op: "steal-response" }>;
 
-/** What the victim says: it gave the task up, or it is too late. */
+/** Handles a steal response: the victim has either released the task or already started it. */
 export function answerSteal(turn: Turn, victim: WorkerState, message: StealResponse): void {
   const task = turn.state.tasks.get(taskKey(message.key));
   const processing = task?.processing ?? null;

@@ -1,7 +1,9 @@
-// Where the engine begins: a batch of events in, messages and wishes out. Handlers record facts in order;
-// decisions that look at many tasks come once at the end. To know all of it, read model.ts, state.ts and
-// turn.ts first, then clients.ts and apply-graph.ts (tasks come), task-states.ts and transitions.ts (what
-// becomes of them), ../policy and dispatch.ts (where they run), workers.ts and worker-messages.ts.
+// The engine's entry point, which turns a batch of events into outgoing messages and instructions. Handlers
+// record facts in order, and decisions that involve many tasks are made once at the end.
+//
+// Suggested reading order: model.ts, state.ts and turn.ts (data); clients.ts and apply-graph.ts
+// (submission); task-states.ts and transitions.ts (task lifecycle); ../policy and dispatch.ts (placement);
+// workers.ts and worker-messages.ts.
 import { clientId } from "@acme/protocol";
 import type { SchedulerEvent } from "../events.js";
 import type { Outbox } from "../outbox.js";
@@ -32,12 +34,12 @@ import {
 import { registerWorker, removeWorker, retire } from "./workers.js";
 
 /**
- * Applies a batch of events, then makes the decisions that look at many tasks (place, steal).
+ * Applies a batch of events, then places and steals tasks.
  *
- * @param state - changed in place
- * @param events - in order of arrival; empty when only time passed
- * @param nowMs - milliseconds since the epoch; a clock that goes back is taken to stand still
- * @param out - filled; `out.wakeAtMs` says when to call again at the latest
+ * @param state - modified in place
+ * @param events - in order of arrival; empty if only time has passed
+ * @param nowMs - milliseconds since the epoch; if the clock goes backwards, the previous time is used
+ * @param out - receives the output; call `step` again no later than `out.wakeAtMs`
  */
 export function step(
   state: FullState,

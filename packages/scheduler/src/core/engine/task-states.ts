@@ -1,6 +1,6 @@
-// Which state of a task may follow which (dask's table), and how a task gets from one to the next:
-// states are recommended here, and worked off in transitions.ts. Tasks that became ready are only
-// listed; place.ts decides about all of them at the end of the step.
+// Dask's table of task state transitions, and the primitives for changing a task's state. States are
+// recommended here and applied in transitions.ts. Ready tasks are only collected, and place.ts assigns them
+// at the end of the step.
 import { assert } from "@acme/protocol";
 import { each } from "./collections.js";
 import {
@@ -15,7 +15,7 @@ import {
 import { type EngineState, noteCause, recordAt } from "./state.js";
 import type { Turn } from "./turn.js";
 
-/** Edges of the task machine. */
+/** The allowed transitions from each task state. */
 export const transitionTable: Readonly<Record<TaskStateName, readonly TaskStateName[]>> = {
   released: ["waiting", "erred", "forgotten"],
   waiting: ["released", "processing", "no-worker", "queued", "memory"],
@@ -33,7 +33,7 @@ for (const from of stateNames) {
   for (const to of stateNames) allowed[edge(from, to)] = transitionTable[from].includes(to);
 }
 
-/** Number of an edge, for counting. */
+/** Returns the index of a transition in lookup tables and counters. */
 export function edge(from: TaskStateName, to: TaskStateName): number {
   return codeOf(from) * 8 + codeOf(to);
 }
@@ -43,18 +43,18 @@ export const isEdge = (number: number): boolean => allowed[number] === true;
 
 export const recommendationMask = 15 << recommendationShift;
 
-/** Stands for "released, if nobody needs it". */
+/** The recommendation code for "release the task unless it is needed". */
 export const releaseCode = 9;
 
-/** Wants a task in a state; a later wish for the same task replaces an earlier one. */
+/** Recommends a state for a task, replacing any earlier recommendation. */
 export function recommend(turn: Turn, task: Task, target: TaskStateName): void {
   if ((task.flags & recommendationMask) === 0) turn.recommended.push(task);
   task.flags = (task.flags & ~recommendationMask) | ((codeOf(target) + 1) << recommendationShift);
 }
 
 /**
- * Wants a task released unless somebody needs it by the time its turn comes. Erred tasks stay:
- * they explain the errors of others.
+ * Recommends releasing a task, unless it is needed by the time the recommendation is applied. Erred tasks
+ * are kept, because their dependents refer to their errors.
  */
 export function recommendRelease(turn: Turn, task: Task): void {
   if ((task.flags & recommendationMask) !== 0) return;
@@ -62,11 +62,11 @@ export function recommendRelease(turn: Turn, task: Task): void {
   task.flags |= releaseCode << recommendationShift;
 }
 
-/** It is among the tasks that go to waiting in this step. */
+/** Checks whether the task has a pending recommendation for `waiting`. */
 export const isToBeTried = (task: Task): boolean =>
   (task.flags & recommendationMask) >> recommendationShift === codeOf("waiting") + 1;
 
-/** Changes the state of a task: the only place that does. */
+/** Performs a state transition: checks it, records it, and notifies the features. */
 export function enter(turn: Turn, task: Task, to: TaskStateName): void {
   const from = task.state;
   const { counters, story } = turn.state;
@@ -103,7 +103,7 @@ export const isUnplaced = (state: TaskStateName): boolean =>
 
 export const isNeeded = (task: Task): boolean => task.waiters > 0 || task.whoWants !== null;
 
-/** The task no longer waits for its dependencies; its state has changed already. */
+/** Removes a task from its dependencies' waiter counts. Call this after changing its state. */
 export function stopWaiting(turn: Turn, task: Task): void {
   task.waitingOn = 0;
   for (const dependency of each(task.dependencies)) {
@@ -112,7 +112,7 @@ export function stopWaiting(turn: Turn, task: Task): void {
   }
 }
 
-/** Gives a task another state and keeps the counts of it. */
+/** Sets a task's state, and updates the counters. */
 export function changeState(state: EngineState, task: Task, to: TaskStateName): void {
   const { prefix } = task.group;
   count(state, prefix, codeOf(task.state), -1);

@@ -1,6 +1,5 @@
-// Works off recommended states, last in, first out, until none is left. A transition changes one task
-// and recommends states for others; there is a function for each state that a task can get to, in
-// the order of a task's life. Corresponds to dask's _transition_* functions.
+// Applies recommended states, last in, first out, until none remain. A transition changes one task, and may
+// recommend states for others. There is one function per target state, like Dask's _transition_* functions.
 import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { beginAhead, noteFollower, recall, recallAfter } from "../policy/chains.js";
@@ -47,11 +46,11 @@ function takeRecommendation(task: Task): TaskStateName | null {
     return isNeeded(task) || task.state === "erred" ? null : "released";
   }
   const target = stateNames[code - 1] as TaskStateName;
-  // Whoever needed it may have given up since.
+  // The task may no longer be needed since it was recommended.
   return target === "waiting" && !isNeeded(task) ? "released" : target;
 }
 
-/** Works off all recommendations. */
+/** Applies all pending recommendations. */
 export function runTransitions(turn: Turn): void {
   const list = turn.recommended;
   for (let task = list.pop(); task !== undefined; task = list.pop()) {
@@ -74,7 +73,7 @@ export function transition(turn: Turn, task: Task, target: TaskStateName): void 
   }
   assert(start !== "released" && target !== "released", `no way from ${start} to ${target}`);
   follow(turn, task, "released");
-  // What the release itself asked for comes before what the caller wanted.
+  // A recommendation made by the release takes precedence over the caller's target.
   const next = takeRecommendation(task) ?? target;
   if (next !== "released") transition(turn, task, next);
 }
@@ -99,7 +98,7 @@ function follow(turn: Turn, task: Task, target: TaskStateName): void {
 }
 
 function toWaiting(turn: Turn, task: Task): void {
-  // Whoever wanted it may have failed or gone since it was recommended; a new one asks again.
+  // The dependents or clients that needed the task may be gone. A new one would recommend it again.
   if (!isNeeded(task)) return;
   if (isSet(task, flag.lostDependencies) || task.spec === null) {
     recommend(turn, task, "forgotten");
@@ -115,7 +114,7 @@ function toWaiting(turn: Turn, task: Task): void {
   task.waitingOn = 0;
   for (const dependency of each(task.dependencies)) {
     dependency.waiters += 1;
-    // Not `whoHas`: a dependency that has just lost its last replica counts when it is released.
+    // Test the state, not `whoHas`: a dependency that just lost its last replica is counted on release.
     if (dependency.state === "memory") continue;
     task.waitingOn += 1;
     if (dependency.state === "released" || dependency.state === "erred") {
@@ -126,8 +125,8 @@ function toWaiting(turn: Turn, task: Task): void {
 }
 
 /**
- * What it failed for is being tried again, or was, and has failed for something else since: it is worth
- * waiting for.
+ * Checks whether a task's error is out of date, so that dependents should wait instead of failing. That is
+ * so if its cause is being retried, or was retried and has since failed for another reason.
  */
 const isStale = (task: Task): boolean => {
   const blame = task.rare?.blame ?? task;
@@ -136,7 +135,7 @@ const isStale = (task: Task): boolean => {
 
 type TaskFinished = Extract<WorkerToScheduler, { op: "task-finished" }>;
 
-/** A worker finished the task it was given. */
+/** Moves a task to `memory` after its worker has finished it. */
 export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: TaskFinished): void {
   learnDuration(task, message.startstops);
   endProcessing(turn, task);
@@ -159,11 +158,11 @@ export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: T
   forgetFired(turn, task);
 }
 
-/** Workers send an empty map with every task; kept, it would be half of what a task takes. */
+/** Workers send empty metadata with every task. Storing that Map would double a task's size. */
 const isWorthKeeping = (metadata: unknown): boolean =>
   metadata !== undefined && !(metadata instanceof Map && metadata.size === 0);
 
-/** Dependents that waited for this one only are ready. */
+/** Marks the dependents that were waiting only for this task as ready. */
 function wakeDependents(turn: Turn, task: Task): void {
   if (task.waiters === 0) return;
   for (const dependent of each(task.dependents)) {
@@ -174,8 +173,8 @@ function wakeDependents(turn: Turn, task: Task): void {
 }
 
 /**
- * A small value goes along to our own clients that read fast enough. Of a large one they hear where
- * it is, and need not ask for that before they fetch it.
+ * Reports a finished task to its clients. Small results are included for acme clients that keep up with
+ * their stream. For a large result the worker's address is included, which saves a request before fetching.
  */
 function reportInMemory(
   turn: Turn,
@@ -233,7 +232,7 @@ function toReleased(turn: Turn, task: Task): void {
   else if (task.rare === null || task.rare.blame === null) recommend(turn, task, "waiting");
 }
 
-/** A task that nobody wants and nothing depends on has no reason to exist. */
+/** Forgets a task that no client desires and no task depends on. */
 function forgetUnlessUseful(turn: Turn, task: Task): void {
   if (task.whoWants === null && task.dependents === null) recommend(turn, task, "forgotten");
 }
@@ -257,7 +256,7 @@ function fromMemory(turn: Turn, task: Task): void {
   recommendAfterLoss(turn, task);
   if (task.waiters === 0) return;
   for (const dependent of each(task.dependents)) {
-    // One that was given up with the same worker is about to fail, and needs nothing any more.
+    // Skip a dependent that is about to fail because of the same lost worker.
     if (!isActive(dependent.state) || dependent.rare?.blame === dependent) continue;
     if (dependent.state === "waiting") {
       dependent.waitingOn += 1;
@@ -283,7 +282,7 @@ function fromErred(turn: Turn, task: Task): void {
   rare.traceback = null;
   rare.exceptionText = "";
   rare.tracebackText = "";
-  // Those that failed for something else would fail again, and all that needs them, once for each way.
+  // Only retry dependents with the same cause. Others would fail again, once per path through the graph.
   for (const dependent of copyOf(task.dependents)) {
     if (dependent.state !== "erred" || dependent.rare?.blame !== blame) continue;
     recommend(turn, dependent, "waiting");
@@ -294,7 +293,7 @@ function fromErred(turn: Turn, task: Task): void {
   }
   rare.erredOn = null;
   enter(turn, task, "released");
-  // It may have been tried again for a dependent that was forgotten in the same moment.
+  // The task may have been retried for a dependent that has just been forgotten.
   forgetUnlessUseful(turn, task);
   if (task.whoWants === null) return;
   const message = { op: "task-retried" as const, key: task.wire };
@@ -368,7 +367,7 @@ function forgetFor(turn: Turn, dependent: Task, task: Task, held: boolean): void
   }
 }
 
-/** Runs failed tasks once more, and what they failed for. @returns all of them */
+/** Retries failed tasks and their failed dependencies, and returns all of them. */
 export function retry(turn: Turn, failed: readonly Task[]): Set<Task> {
   const stack = [...failed];
   const seen = new Set<Task>();
@@ -384,7 +383,7 @@ export function retry(turn: Turn, failed: readonly Task[]): Set<Task> {
     }
     if (isRoot && task.state === "erred") roots.push(task);
   }
-  // Directly: nobody needs a root before what failed with it waits again.
+  // A recommendation would be ignored, because a root is not needed until its dependents wait again.
   for (const task of roots) transition(turn, task, "waiting");
   runTransitions(turn);
   for (const task of roots) if (isActive(task.state)) recommendRelease(turn, task);

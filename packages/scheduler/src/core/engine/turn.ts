@@ -1,5 +1,6 @@
-// One call of `step` as the handlers see it: state, outbox, time, and the cause of what is being
-// done. Also the only way to send: a message without a current link goes nowhere.
+// A Turn is the context of one `step` call: the state, outbox, time and current stimulus. This file also
+// defines the feature hooks, and the helpers that send all messages. Messages to a disconnected peer are
+// dropped.
 
 import {
   type ClientToScheduler,
@@ -18,43 +19,43 @@ import { type Call, type LogEntry, type Outbox, send } from "../outbox.js";
 import type { ClientState, Task, TaskStateName, WorkerState } from "./model.js";
 import { type EngineState, keepNotice } from "./state.js";
 
-/** Who hears of something, in order. Each may ask for a state with what it has added to that. */
+/** The handlers of one hook, in call order. Each may require a state type with its feature's fields. */
 type Hearers<Told extends unknown[]> = readonly { hear(turn: Turn, ...told: Told): void }["hear"][];
 
-/** What the engine knows of the features: whom to tell of what. Which they are, features/table.ts says. */
+/** The hooks through which the engine calls the features. features/table.ts supplies the handlers. */
 export interface Features {
-  /** Events, requests and messages that the engine has no answer to itself. */
+  /** These three methods receive the events, requests and messages that the engine does not handle. */
   event(turn: Turn, event: FeatureEvent): void;
   request(turn: Turn, requestId: RequestId, request: CoreRequest): void;
   clientMessage(turn: Turn, client: ClientState, message: FeatureMessage): void;
-  /** Somebody has something to tell those who listen to a topic. */
+  /** Publishes an event to the subscribers of its topics. */
   logEvent(turn: Turn, topics: string | readonly string[], event: unknown): void;
-  /** A worker has a value that no task is known for: is somebody waiting for it? */
+  /** Checks whether a feature is waiting for a value that a worker reported under an unknown key. */
   isAwaited(turn: Turn, key: TaskKey, worker: WorkerState): boolean;
-  /** A graph came, of which a client desires these tasks; and the running task that submitted it. */
+  /** Called with the desired tasks of a new graph, and the running task that submitted it, if any. */
   readonly tasksDesired: Hearers<[tasks: readonly Task[], submittedBy: TaskKey | null]>;
-  /** A task has got into another state. */
+  /** Called after a task has changed state. */
   readonly taskMoved: Hearers<[task: Task, from: TaskStateName]>;
-  /** A run has ended, with a result or an error; after some errors the task is tried again. */
+  /** Called when an attempt ends with a result or error. `isLast` is false if a retry may follow. */
   readonly runEnded: Hearers<[task: Task, worker: WorkerState, message: RunEnd, isLast: boolean]>;
   readonly workerCame: Hearers<[worker: WorkerState]>;
   readonly workerBeat: Hearers<[worker: WorkerState, heartbeat: Heartbeat]>;
   readonly workerGone: Hearers<[worker: WorkerState]>;
-  /** A worker that was to leave has done so in good order, or it has not. */
+  /** Called when a retirement completes, or with `inGoodOrder` false when it is abandoned. */
   readonly workerRetired: Hearers<[worker: WorkerState, inGoodOrder: boolean]>;
   readonly clientGone: Hearers<[client: ClientState]>;
-  /** Events have been handled: what has become possible, or too late? Clients go on after this, ... */
+  /** Called after a step's events and before queued client work, to check waiters and deadlines. */
   readonly timePassed: Hearers<[]>;
-  /** ... and tasks are placed after this. */
+  /** Called just before tasks are placed. */
   readonly beforePlacing: Hearers<[]>;
   readonly stepEnded: Hearers<[]>;
-  /** @throws ProgramError naming what does not fit together */
+  /** Consistency checks, which throw a ProgramError that describes the violation. */
   readonly validate: readonly { check(state: EngineState): void }["check"][];
 }
 
 export type FeatureMessage =
   | ExtensionMessage
-  /** One that Python has to unfold. */
+  /** A graph that Python must materialize. */
   | UpdateGraph
   | Extract<
       ClientToScheduler,
@@ -63,7 +64,7 @@ export type FeatureMessage =
 export type Heartbeat = Extract<CoreRequest, { op: "heartbeat_worker" }>;
 export type RunEnd = Extract<WorkerToScheduler, { op: "task-finished" | "task-erred" }>;
 
-/** A state that has its features with it, and whatever they have added. */
+/** The engine's state, together with the feature hooks. */
 export type FullState = EngineState & { readonly features: Features };
 export type TurnWith<Added> = Turn<FullState & Added>;
 
@@ -73,22 +74,22 @@ export class Turn<State extends FullState = FullState> {
   readonly nowMs: number;
   /** Names the cause in messages and in the story. */
   stimulus: StimulusId = "" as StimulusId;
-  /** Recommended next states, worked off last in, first out (transitions.ts). */
+  /** Tasks with a recommended state, applied last in, first out (transitions.ts). */
   readonly recommended: Task[] = [];
   /** Keys to free per worker, sent as one message at the end of the step. */
   readonly freed: Map<WorkerState, TaskKey[]> = new Map();
-  /** Tasks that changed, for validation; null: nobody asks. */
+  /** The tasks that changed in this step, or null if validation is off. */
   touched: Task[] | null = null;
   /** Bytes of inline results given to each client in this step. */
   readonly inlined: Map<ClientState, number> = new Map();
-  /** Tasks that went to a worker in this step, and after which others may be sent ahead. */
+  /** Tasks dispatched in this step whose dependents may be sent ahead as a chain. */
   readonly leaders: Task[] = [];
-  /** Keys of client messages that this step may still work on, and tasks it may hand out. */
+  /** This step's remaining budgets: keys of client messages, and task placements. */
   keysLeft: number;
   placementsLeft: number;
-  /** Workers came, went or changed. */
+  /** True if a worker joined, left or changed in this step. */
   workersChanged = false;
-  /** Tasks that are released while they run are stopped; otherwise they may still be of use. */
+  /** If true, released tasks are aborted. Otherwise they keep running, in case they are needed again. */
   aborts = false;
 
   constructor(state: State, out: Outbox, nowMs: number) {
@@ -100,7 +101,7 @@ export class Turn<State extends FullState = FullState> {
   }
 }
 
-/** A fresh stimulus id, current until the next one. */
+/** Creates a stimulus id, and makes it the current one. */
 export function stimulate(turn: Turn, cause: string): StimulusId {
   turn.state.stimuli += 1;
   turn.stimulus = `${cause}-${turn.state.settings.incarnation}.${turn.state.stimuli}` as StimulusId;
@@ -116,7 +117,7 @@ export function freeKey(turn: Turn, worker: WorkerState, key: TaskKey): void {
   if (worker.link >= 0) addTo(turn.freed, worker, key);
 }
 
-/** Sends what was freed so far; before anything that could give a worker the same key again. */
+/** Sends the pending `free-keys`. Call this before anything that could reassign one of those keys. */
 export function flushFreed(turn: Turn): void {
   if (turn.freed.size === 0) return;
   for (const [worker, keys] of turn.freed) {
@@ -126,7 +127,7 @@ export function flushFreed(turn: Turn): void {
   turn.freed.clear();
 }
 
-/** Has a task stopped, also if it runs already; only our workers can. */
+/** Aborts a task even if it is running. Only acme workers support this. */
 export function abort(turn: Turn, worker: WorkerState, task: Task): void {
   if (worker.acme === 0) return;
   const stimulus_id = turn.stimulus;
@@ -141,7 +142,7 @@ export function reply(turn: Turn, requestId: RequestId, value: unknown): void {
   turn.out.replies.push({ requestId, reply: value });
 }
 
-/** @param raises - what a Python client raises; any error if absent */
+/** Rejects a request. `raises` is the exception for Python clients, by default a generic one. */
 export function refuse(
   turn: Turn,
   requestId: RequestId,
@@ -161,7 +162,7 @@ export function wakeBy(turn: Turn, atMs: number): void {
   if (atMs < turn.out.wakeAtMs) turn.out.wakeAtMs = atMs;
 }
 
-/** Has the shell ask a peer something; the number of the call comes back with the answer. */
+/** Sends a request to a peer through the shell. Returns the call id that will identify the reply. */
 export function call(
   turn: Turn,
   address: string,
@@ -173,7 +174,7 @@ export function call(
   return turn.state.nextCall;
 }
 
-/** Tells of what the scheduler did, under the topics that dask uses: "all", and whom it is about. */
+/** Publishes a scheduler event. As in Dask, the topics are "all" and the client or worker concerned. */
 export function announce(
   turn: Turn,
   topics: readonly string[],

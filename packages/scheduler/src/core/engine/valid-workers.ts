@@ -1,5 +1,5 @@
-// Which workers may run a task, by their language, size, resources and names. Knows nothing of their
-// load. Corresponds to dask's valid_workers.
+// Determines which workers may run a task, by language, size, resources and name, regardless of load.
+// Corresponds to Dask's valid_workers.
 import type { ConstraintSpec } from "@acme/protocol";
 import { type Constraint, flag, isSet, type Task, type WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
@@ -7,7 +7,7 @@ import type { EngineState } from "./state.js";
 export const isRunning = (worker: WorkerState): boolean =>
   worker.status === "running" && !worker.leaving;
 
-/** Workers that fit a constraint and accept work; kept until workers change. */
+/** Returns the workers that satisfy a constraint and accept work. Cached until workers change. */
 export function validWorkers(state: EngineState, constraint: Constraint): ReadonlySet<WorkerState> {
   if (constraint.version === state.workersVersion) return constraint.valid;
   const { spec } = constraint;
@@ -24,13 +24,13 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
   return constraint.valid;
 }
 
-/** Whether a task may be moved to a worker: with loose restrictions also to one that it does not name. */
+/** Checks whether a task may move to a worker. Loose restrictions also allow unnamed workers. */
 export const mayRunOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
   isSet(task, flag.loose)
     ? fits(task.constraint.spec, worker)
     : validWorkers(state, task.constraint).has(worker);
 
-/** Whether a worker fits all but `workers`; paused and leaving workers are sorted out elsewhere. */
+/** Checks a worker against every restriction except `workers`. Does not check the worker's status. */
 export function fits(spec: ConstraintSpec, worker: WorkerState): boolean {
   if (spec.lang !== undefined && spec.lang !== worker.lang) return false;
   if (spec.slots !== undefined && spec.slots > worker.nthreads) return false;
@@ -43,7 +43,7 @@ export function fits(spec: ConstraintSpec, worker: WorkerState): boolean {
   }
   if (spec.resources !== undefined) {
     for (const [name, amount] of spec.resources) {
-      // Asked for none of it, a worker that has never heard of it would fail, one of Python for good.
+      // The worker must declare the resource even for an amount of 0, or it fails (in Python, fatally).
       const supplied = worker.resources.get(name);
       if (supplied === undefined || supplied < amount) return false;
     }
@@ -66,7 +66,7 @@ export function isNamed(spec: ConstraintSpec, worker: WorkerState): boolean {
 /** An address may be written without its scheme, as in the examples of dask. */
 const hostAndPort = ({ address }: WorkerState): string => address.slice(address.indexOf("://") + 3);
 
-/** The workers that these addresses, names or hosts mean. */
+/** Resolves addresses, names and hosts to workers. */
 export function named(state: EngineState, names: readonly (string | number)[]): WorkerState[] {
   const found = new Set<WorkerState>();
   const hosts = new Set<string>();

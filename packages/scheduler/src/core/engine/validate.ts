@@ -1,5 +1,5 @@
-// Checks every cross-reference both ways; a broken one is a program error. The whole state for
-// tests, or only the tasks that one step touched.
+// Checks the state's cross-references in both directions, either for the whole state (in tests) or for the
+// tasks that one step changed. A violation is a ProgramError.
 import { assert } from "@acme/protocol";
 import { bytesOf } from "../policy/estimates.js";
 import { bucketOf } from "../policy/open-workers.js";
@@ -21,7 +21,7 @@ import type { EngineState } from "./state.js";
 import { isActive, isNeeded, isUnplaced } from "./task-states.js";
 import type { FullState } from "./turn.js";
 
-/** @throws ProgramError naming what does not fit together */
+/** @throws ProgramError describing the inconsistency */
 export function validate(state: FullState): void {
   for (const task of state.tasks.values()) validateTask(state, task);
   validateCounts(state);
@@ -51,7 +51,7 @@ function validateAhead(state: EngineState, task: Task, worker: WorkerState): voi
   }
 }
 
-/** The tasks that a step touched, forgotten ones included. */
+/** Validates the tasks that a step changed, including forgotten tasks. */
 export function validateTouched(state: EngineState, tasks: readonly Task[]): void {
   for (const task of tasks) {
     if (task.state === "forgotten") validateForgotten(state, task);

@@ -1,13 +1,13 @@
-// Whether a peer that registers can work with this cluster: another protocol is refused, other versions
-// of acme or Node are worth a warning, said once for all peers that differ alike. Packages of Python peers
-// are compared as dask compares them, in a table. Corresponds to dask's version_module.
+// Checks the versions of a registering peer. A different protocol version is rejected. Different acme or
+// Node versions cause a warning, logged once per mismatch. Python packages are compared in a table, as in
+// Dask's version_module.
 import { acmeProtocol, isOldDask, oldestDask } from "@acme/protocol";
 import type { Packages, PeerVersions } from "../limits.js";
 import type { WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
 import { log, type Turn } from "./turn.js";
 
-/** From dask's shape, `{ host: { node }, packages: { acme } }`. */
+/** Extracts the versions from Dask's format, `{ host: { node }, packages: { acme } }`. */
 export function versionsIn(versions: unknown): PeerVersions {
   const packageOf = (name: string) => textAt(versions, "packages", name);
   const dask = packageOf("dask");
@@ -27,9 +27,8 @@ function textAt(versions: unknown, group: string, name: string): string | null {
 }
 
 /**
- * Why a peer cannot register; null: it can.
- *
- * @param acme - its number of our protocol; 0: it speaks dask's alone
+ * Returns the reason for rejecting a peer, or null if it may register. `peer.acme` is its version of acme's
+ * protocol, or 0 for a Dask peer.
  */
 export function refusal(
   state: EngineState,
@@ -48,7 +47,7 @@ export function refusal(
 
 const release = (version: string | null): string => (version === null ? "" : `(acme ${version})`);
 
-/** What is to be said about a worker; null: nothing. */
+/** Returns the version warning for a worker, or null if there is none. */
 export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState): string | null {
   const own = turn.state.settings.versions;
   if (acme === 0) return packageWarning(turn.state, versions.packages, "This Worker");
@@ -64,7 +63,7 @@ export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState)
   return `this worker ${difference}`;
 }
 
-/** The same about a client: it is compared with the workers too, which will run its functions. */
+/** Returns the version warning for a client, comparing it with both the scheduler and the workers. */
 export function clientWarning(state: EngineState, versions: PeerVersions): string | null {
   const own = state.settings.versions;
   if (own === null) return null;
@@ -96,7 +95,7 @@ function differenceOf(peer: PeerVersions, other: PeerVersions, others: string): 
 
 const majorOf = (version: string | null): string | null => version?.split(".")[0] ?? null;
 
-/** Why a Python peer is too old for this scheduler; null: it is not. */
+/** Returns an error message if a peer's Dask version is too old, and null otherwise. */
 function tooOld(who: "worker" | "client", dask: string | null): string | null {
   if (dask === null || !isOldDask(dask)) return null;
   return (
@@ -105,7 +104,7 @@ function tooOld(who: "worker" | "client", dask: string | null): string | null {
   );
 }
 
-/** Those of the Python workers, else of the clients: the first that says so speaks for all. */
+/** Returns the package versions of the first Python worker, or else client, that reported any. */
 export function sharedPackages(state: EngineState): Packages | null {
   for (const { acme, versions } of state.workers.values()) {
     if (acme === 0 && versions.packages != null) return versions.packages;
@@ -115,9 +114,9 @@ export function sharedPackages(state: EngineState): Packages | null {
 }
 
 /**
- * dask's table of the packages that differ between a peer and the workers; null: none does.
+ * Returns Dask's table of the packages that differ between a peer and the workers, or null if none do.
  *
- * @param name - of the column of this peer
+ * @param name - the heading of the peer's column
  */
 export function packageWarning(
   state: EngineState,

@@ -1,7 +1,6 @@
-// What workers say on their stream and in heartbeats, and those who say nothing for too long. Each handler
-// checks that a message is about the attempt that is going on; whatever is late is answered so that the
-// worker forgets it. Corresponds to the worker stream handlers, heartbeat_worker and check_worker_ttl of
-// dask's scheduler.py.
+// Handles workers' stream messages and heartbeats, and detects unresponsive workers. Handlers check that a
+// message refers to the current attempt, and tell the worker to drop stale results. Corresponds to Dask's
+// worker stream handlers, heartbeat_worker and check_worker_ttl.
 import { type TaskKey, taskKey, type WireKey, type WorkerToScheduler } from "@acme/protocol";
 import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -58,7 +57,7 @@ export function workerMessage(turn: Turn, worker: WorkerState, message: WorkerTo
   handlers[message.op](turn, worker, message as never);
 }
 
-/** dask's dictionaries say which worker they come from. */
+/** Adds the sender's address to an event that is a map, as Dask does. */
 function signed({ topic, msg }: Message<"log-event">, worker: WorkerState): unknown {
   if (!(msg instanceof Map) || topic === worker.address) return msg;
   return new Map<unknown, unknown>([...msg, ["worker", worker.address]]);
@@ -84,15 +83,15 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
     recommend(turn, task, "released");
   } else {
     if (task.state === "waiting") finishedTooLate(turn, task);
-    // To drop this result is to drop the task too, if it was sent there ahead meanwhile.
+    // If the task has since been sent ahead to this worker, freeing the stale result also revokes it.
     if (turn.state.ahead.get(task) === worker) recall(turn, task);
     else freeKey(turn, worker, key);
   }
   if (turn.recommended.length > 0) runTransitions(turn);
 }
 
-// waiting → memory: its data was thought lost and it was sent back to wait, but the free-keys that
-// will drop this result is on its way already. The edge exists so that nothing happens.
+// Only counts the waiting → memory transition. The task was reset because its data seemed lost, and the
+// free-keys that will drop this result has already been sent.
 function finishedTooLate(turn: Turn, task: Task): void {
   const { edges } = turn.state.counters;
   const number = edge(task.state, "memory");
@@ -116,9 +115,9 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
 }
 
 /**
- * A task that was sent ahead cannot have begun before its inputs are there: the worker has taken up
- * an earlier run of it, which began when they were. What it says of that would be forgotten until
- * the task counts as processing, so the task is called back, and sent again when it is ready.
+ * Recalls a task that was sent ahead if its worker reports on it too early. Its inputs are not ready, so
+ * the worker must have resumed an earlier run. Reports are ignored until the task is processing, so it is
+ * resent when ready.
  */
 function recallEarlierRun(turn: Turn, worker: WorkerState, task: Task, runId: number): boolean {
   if (task.runId !== runId || turn.state.ahead.get(task) !== worker) return false;
@@ -164,11 +163,11 @@ function longRunning(turn: Turn, worker: WorkerState, message: Message<"long-run
   const task = turn.state.tasks.get(taskKey(message.key));
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.processing?.worker !== worker || task.runId !== message.run_id) return;
-  // Its time so far is not learned: such tasks would look short, be prefetched, and all keep a thread.
+  // Do not record the duration so far. Such tasks would look short, be prefetched, and each hold a thread.
   secede(turn, task);
 }
 
-/** The worker gave the task back unstarted. */
+/** Reschedules a task that its worker has returned. */
 function reschedule(turn: Turn, worker: WorkerState, { key }: Message<"reschedule">): void {
   const task = turn.state.tasks.get(taskKey(key));
   if (task === undefined) return;
@@ -205,7 +204,7 @@ function refreshWhoHas(
   });
 }
 
-/** A gather found replicas gone. */
+/** Drops the replicas that a gather could not fetch from a worker. */
 export function missingData(turn: Turn, address: string, keys: readonly TaskKey[]): void {
   stimulate(turn, "missing-data");
   const worker = turn.state.workers.get(address as never);
@@ -213,7 +212,7 @@ export function missingData(turn: Turn, address: string, keys: readonly TaskKey[
   for (const key of keys) {
     const task = turn.state.tasks.get(key);
     if (task === undefined || !worker.hasWhat.has(task)) continue;
-    // It may only have been out of reach: what is not counted as a replica must not stay there.
+    // The worker may only have been unreachable. Free the key, so that no untracked copy remains.
     freeKey(turn, worker, key);
     dropReplica(turn, task, worker);
   }
@@ -257,9 +256,9 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
 }
 
 /**
- * Has it looked whether the machines of silent workers can still be reached. A network that is gone
- * says nothing, and a connection with something on its way is given up only after a quarter of an
- * hour; a worker that is only busy, or stopped, is on a machine that answers.
+ * Asks the shell to probe the machines of workers that have missed heartbeats. A network failure does not
+ * close connections, and TCP gives up only after about 15 minutes. If a worker is merely busy or suspended,
+ * its machine still responds.
  */
 export function probeSilent(turn: Turn): void {
   const { state, nowMs } = turn;
@@ -269,7 +268,7 @@ export function probeSilent(turn: Turn): void {
   if (nowMs >= state.nextProbeMs) {
     let nextMs = nowMs + allowedMs;
     for (const worker of state.workers.values()) {
-      // A look that found it in good order counts as a sign of life for as long.
+      // A successful probe delays the next one just as a heartbeat does.
       const dueMs = Math.max(worker.lastSeenMs, worker.probedMs) + allowedMs;
       if (nowMs < dueMs) {
         nextMs = Math.min(nextMs, dueMs);
@@ -287,7 +286,7 @@ export function probeSilent(turn: Turn): void {
   wakeBy(turn, state.nextProbeMs);
 }
 
-/** Nobody answers where a silent worker is. It may have been heard of meanwhile. */
+/** Removes a worker whose probe failed, unless it has sent a message since the probe began. */
 export function unreachable(turn: Turn, link: Link, why: string): void {
   const worker = turn.state.workerOfLink.get(link);
   if (worker === undefined || worker.lastSeenMs > worker.probedMs) return;
@@ -296,7 +295,7 @@ export function unreachable(turn: Turn, link: Link, why: string): void {
   removeWorker(turn, worker, { expected: false, reason });
 }
 
-/** A process of Python's that hangs does not notice that it is given up: its nanny makes another. */
+/** Asks the nanny to replace a hung Python worker, which would not notice its own removal. */
 function haveReplaced(turn: Turn, { nanny, acme }: WorkerState): void {
   if (nanny === null || acme > 0) return;
   const request = { op: "kill", reason: "scheduler-worker-ttl" };

@@ -1,6 +1,6 @@
-// Workers come, change their status, leave in good order (what only they hold is copied to others first)
-// or are lost. Whoever registers under the address or name of another supersedes it: the old one is gone
-// first. Corresponds to dask's add_worker, remove_worker and retire_workers.
+// Handles worker registration, status changes, retirement and loss, like Dask's add_worker, remove_worker
+// and retire_workers. A retiring worker's unique results are copied to other workers first. A worker that
+// registers with an existing address, or with an existing name and nanny, replaces the old worker.
 
 import {
   acmeProtocol,
@@ -67,8 +67,8 @@ export function registerWorker(turn: Turn, event: Registered): void {
   takeStock(turn, worker, registration);
 }
 
-// It may hold results from before: copies of what is in memory are welcome, and so is what an earlier
-// scheduler has left behind. All others are dropped, so that both sides agree again.
+// Reconciles a reconnecting worker's results and running tasks. Replicas of in-memory tasks and results
+// from an earlier scheduler are kept. Other results are freed, so that both sides agree again.
 function takeStock(turn: Turn, worker: WorkerState, registration: WorkerRegistration): void {
   addKeys(turn, worker, rememberHeld(turn, worker, registration));
   bringRuns(turn, worker, registration);
@@ -76,13 +76,13 @@ function takeStock(turn: Turn, worker: WorkerState, registration: WorkerRegistra
   takeUpRuns(turn, worker);
 }
 
-/** Removes whom the newcomer replaces; returns why it must be refused, or null. */
+/** Removes the worker that a registration replaces. Returns a reason to reject it, or null. */
 function supersede(turn: Turn, registration: WorkerRegistration): string | null {
   const { address, server_id, name, nanny } = registration;
   const state = turn.state;
   const old = state.workers.get(address as WorkerAddress);
   if (old !== undefined) {
-    // The same process on a new connection has lost none of its executors.
+    // If the same process has merely reconnected, its tasks have not crashed.
     const expected = server_id !== undefined && old.serverId === server_id;
     removeWorker(turn, old, { expected, reason: "superseded by a new registration" });
     return null;
@@ -126,7 +126,7 @@ function makeWorker(turn: Turn, { registration, link }: Registered): WorkerState
   });
 }
 
-/** Its number of our protocol; 0: it speaks dask's alone. */
+/** Returns the worker's version of acme's protocol, or 0 for a Dask worker. */
 function acmeOf({ extra }: WorkerRegistration): number {
   const acme = extra.get("acme");
   return typeof acme === "number" ? acme : 0;
@@ -140,21 +140,21 @@ function hostOf(address: string): string {
   return host.startsWith("[") ? host.slice(1, -1) : host;
 }
 
-/** dask's interval: the more workers, the rarer. */
+/** Returns Dask's heartbeat interval, which grows with the number of workers. */
 export function heartbeatIntervalS(workers: number): number {
   if (workers <= 10) return 0.5;
   if (workers < 50) return 1;
   return workers < 200 ? 2 : workers / 200 + 1;
 }
 
-/** Status, resources or membership changed: cached sets of valid workers are stale. */
+/** Invalidates the cached valid workers after a change of status, resources or membership. */
 export function changed(turn: Turn, worker: WorkerState): void {
   turn.state.workersVersion += 1;
   turn.workersChanged = true;
   loadChanged(turn.state, worker);
 }
 
-/** It will go, and nobody is to blame for it; it gets no more work. */
+/** Marks a worker as leaving, so that it gets no more tasks and none is blamed for its exit. */
 export function expectLeave(turn: Turn, worker: WorkerState): void {
   worker.leaving = true;
   changed(turn, worker);
@@ -162,7 +162,7 @@ export function expectLeave(turn: Turn, worker: WorkerState): void {
 
 type StatusChange = Extract<WorkerToScheduler, { op: "worker-status-change" }>;
 
-/** A worker reports another status. */
+/** Handles a worker's status change. */
 export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChange): void {
   const { status, reason, drain = false } = said;
   worker.pauseReason = status === "paused" ? (reason ?? null) : null;
@@ -170,7 +170,7 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
   worker.status = status;
   if (status === "closing_gracefully") {
     changed(turn, worker);
-    // One of Python's ends by itself, or is started again by its nanny: not if it were told to close.
+    // A Python worker exits by itself. Sending `close` would keep its nanny from restarting it.
     const close = worker.acme > 0;
     beginRetirement(turn, worker, {
       close,
@@ -190,12 +190,12 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
 }
 
 interface Removal {
-  /** It was asked to go or said so: no task becomes suspect. */
+  /** True if the worker left deliberately, so that its tasks do not become suspects. */
   expected: boolean;
   reason: string;
 }
 
-/** A worker is gone: its tasks run elsewhere, what only it held is computed again. */
+/** Removes a worker, reschedules its tasks, and recomputes the results that only it held. */
 export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal): void {
   const state = turn.state;
   if (worker.link < 0) return;
@@ -265,7 +265,8 @@ export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void
     if (isUnique(turn, task)) rescues.set(task, { askedMs: 0 });
   }
   if (way.own) return;
-  // Such a retirement is never given up. Its job is near the time limit, which a new scheduler would not know.
+  // This retirement is final, as the job is near its time limit. Tell the worker, since a new scheduler
+  // would not know.
   const isFinal = way.drain && way.untaken === "wait" && worker.acme > 0;
   toWorker(turn, worker, {
     op: "worker-status-change",
@@ -282,13 +283,13 @@ function isUnique(turn: Turn, task: Task): boolean {
   return true;
 }
 
-/** The worker is gone, changed its mind, or has results that nobody takes. */
+/** Cancels a retirement because the worker was lost, resumed work, or cannot hand over its results. */
 function abandonRetirement(turn: Turn, worker: WorkerState): void {
   turn.state.retiring.delete(worker);
   tellRetired(turn, worker, false);
 }
 
-/** Asks for copies, and lets go of those whose results are safe; once at the end of a step. */
+/** Requests copies of unique results, and completes the retirements that are safe. Runs once per step. */
 export function retire(turn: Turn): void {
   const { retiring } = turn.state;
   if (retiring.size === 0) return;
@@ -307,7 +308,7 @@ export function retire(turn: Turn): void {
   }
 }
 
-/** @param retirement - undefined: it is over */
+/** @param retirement - undefined if the retirement has already ended */
 function mayLeave({ state }: Turn, retirement: Retirement | undefined): boolean {
   if (retirement === undefined) return true;
   const { rescues, drain, worker } = retirement;
@@ -315,7 +316,7 @@ function mayLeave({ state }: Turn, retirement: Retirement | undefined): boolean 
   return !drain || (worker.processing.size === 0 && !hasFormerRuns(state, worker));
 }
 
-/** Asks others to copy; false if there is nobody who could. */
+/** Asks other workers to copy the unique results. Returns false if there is no suitable worker. */
 function rescue(turn: Turn, { worker, rescues }: Retirement): boolean {
   const recipients = [...turn.state.workers.values()].filter(
     (one) => one.lang === worker.lang && isRunning(one),
@@ -349,7 +350,7 @@ function acquire(turn: Turn, worker: WorkerState, tasks: readonly Task[]): Sched
 
 function stay(turn: Turn, worker: WorkerState): void {
   abandonRetirement(turn, worker);
-  // One that was retired before remains so: told to run, it would wait for work that never comes.
+  // A worker that was already retired gets no tasks, so it would wait forever if told to run.
   if (worker.leaving) return;
   worker.status = "running";
   changed(turn, worker);
@@ -382,7 +383,7 @@ export function unregister(turn: Turn, requestId: RequestId, { address }: Unregi
   reply(turn, requestId, "OK");
 }
 
-/** Only Python's workers have a topic of their own: a large cluster of ours does not push others' out. */
+/** Only Python workers get their own topic, so that a large acme cluster does not evict other topics. */
 function announceWorker(
   turn: Turn,
   worker: WorkerState,

@@ -1,5 +1,4 @@
-// Hands the answer to a call that the scheduler made to the parked request that waits for it.
-// What the answer means is the business of that request's feature.
+// Routes a peer's reply to the feature whose parked (pending) request is waiting for it.
 
 import type { TurnWith } from "../engine/turn.js";
 import type { CallAnswer } from "../outbox.js";
@@ -12,7 +11,7 @@ import { nannyAnswered } from "./workers/restart.js";
 
 type Turn = TurnWith<Parking & { questions: Questions; shuffles: Shuffles }>;
 
-/** A peer answered a call that was made for a parked request, or could not be reached. */
+/** Handles the reply to, or failure of, a call made for a parked request. */
 export function callAnswered(turn: Turn, callId: number, answer: CallAnswer): void {
   const { calls, parked: waiting } = turn.state;
   const requestId = calls.get(callId);

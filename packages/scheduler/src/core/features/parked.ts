@@ -1,5 +1,6 @@
-// Requests that wait for something to happen, and the answers to calls that they had the shell make. Every
-// one has a deadline. Who parks a request also answers it.
+// "Parked" requests: client requests that cannot be answered yet, such as a restart that waits for workers
+// to return. Each has a deadline, and may wait for calls to peers. The feature that parks a request must
+// also reply to it.
 import type { ClientId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Task, WorkerState } from "../engine/model.js";
 import { call, refuse, type TurnWith } from "../engine/turn.js";
@@ -15,7 +16,7 @@ interface ParkedRequest {
 
 export interface ParkedRetire extends ParkedRequest {
   kind: "retire";
-  /** Workers still busy leaving. */
+  /** The workers that are still retiring. */
   leaving: Set<WorkerState>;
   /** Replies so far: identity of each retired worker. */
   retired: Map<string, unknown>;
@@ -23,18 +24,18 @@ export interface ParkedRetire extends ParkedRequest {
 
 export interface ParkedRestart extends ParkedRequest {
   kind: "restart";
-  /** Calls to nannies that are not answered, and the worker each is about. */
+  /** Pending calls to nannies, each with its worker's address. */
   calls: Map<number, string>;
-  /** Workers that must be gone first. */
+  /** Workers that must disconnect before the reply. */
   leaving: Set<WorkerState>;
-  /** Workers that must run before the answer. */
+  /** The number of workers that must be running before the reply. */
   workersWanted: number;
-  /** What became of each worker: the answer of restart_workers; restart answers with nothing. */
+  /** The result per worker. `restart_workers` replies with it, but `restart` does not. */
   outcome: Map<string, "OK" | "removed" | "timed out">;
   answersOutcome: boolean;
-  /** Nannies by the worker they are to replace. */
+  /** Nanny addresses, by the address of the worker that they replace. */
   nannies: Map<string, string>;
-  /** What is not done in time is an error, not part of the outcome. */
+  /** True if a timeout is an error, instead of an entry in `outcome`. */
   raises: boolean;
   timeoutMs: number;
 }
@@ -43,7 +44,7 @@ export interface ParkedScatter extends ParkedRequest {
   kind: "scatter";
   client: ClientId;
   renewal: Renewal | undefined;
-  /** No value is sent off before; 0 once that is over. */
+  /** The earliest time to start transfers, or 0 once that has passed. */
   beginsMs: number;
   sizes: ReadonlyMap<TaskKey, number>;
   workers: readonly string[] | null;
@@ -56,15 +57,15 @@ export interface ParkedScatter extends ParkedRequest {
   failed: string[];
 }
 
-/** The barrier task of a shuffle, until every participant knows that there are no more inputs. */
+/** A shuffle's barrier request, parked until every participant knows that all inputs were sent. */
 export interface ParkedBarrier {
   kind: "shuffle-barrier";
   requestId: RequestId;
-  /** When to call `again`; Infinity: nobody has to be called again. */
+  /** When to retry the workers in `again`, or Infinity if there are none. */
   deadlineMs: number;
   shuffle: string;
   runId: number;
-  /** Calls to participants that are not answered. */
+  /** Pending calls to participants. */
   calls: Map<number, WorkerAddress>;
   again: WorkerAddress[];
   failures: number;
@@ -72,21 +73,21 @@ export interface ParkedBarrier {
 
 export type Parked = ParkedRetire | ParkedRestart | ParkedScatter | ParkedBarrier | ParkedCopies;
 
-/** What parked requests add to the state. */
+/** The state that parked requests add. */
 export interface Parking {
   parked: Map<RequestId, Parked>;
-  /** What each call in progress belongs to. */
+  /** The parked request of each pending call. */
   calls: Map<number, RequestId>;
 }
 
-/** Whether one more request may wait; if not, it is refused. */
+/** Returns true if another request may be parked. Otherwise rejects the request. */
 export function mayPark(turn: TurnWith<Parking>, requestId: RequestId): boolean {
   if (turn.state.parked.size < coreLimits.parkedRequests) return true;
   refuse(turn, requestId, "too many requests are waiting already; try again later");
   return false;
 }
 
-/** Has the shell ask a peer something for a parked request. */
+/** Sends a request to a peer on behalf of a parked request, and returns the call id. */
 export function callFor(
   turn: TurnWith<Parking>,
   { requestId }: Parked,
@@ -97,10 +98,10 @@ export function callFor(
   return callId;
 }
 
-/** Values that are copied between workers, and dropped where they are too many. */
+/** A `replicate` or `rebalance` request in progress. */
 export interface ParkedCopies extends ParkedRequest {
   kind: "copies";
-  /** Calls to workers that are not answered. */
+  /** Pending calls to workers. */
   calls: Map<number, CopyCall>;
   job: ReplicateJob | RebalanceJob;
 }
@@ -113,14 +114,14 @@ export interface CopyCall {
 
 export interface ReplicateJob {
   type: "replicate";
-  /** Values that are not copied often enough. */
+  /** The keys that still need more replicas. */
   keys: Set<TaskKey>;
   workers: WorkerAddress[];
   copies: number;
-  /** Copies that each copy makes in one round. */
+  /** The number of new copies per existing replica in each round. */
   branching: number;
   roundsLeft: number;
-  /** Those that a worker of another language did not take: only workers of their own get them. */
+  /** Keys that a worker of another language failed to fetch. They stay within their own language. */
   untranslatable: Set<TaskKey>;
 }
 
@@ -136,8 +137,8 @@ export interface RebalanceJob {
   moves: readonly Move[];
   /** Keys that did not arrive. */
   failed: Set<string>;
-  /** The client named the keys, and is told which were not moved. */
+  /** True if the client listed the keys, so that the reply reports those that were not moved. */
   isNamed: boolean;
-  /** The copies are made. */
+  /** True once copying is done and the originals are being dropped. */
   isDropping: boolean;
 }

@@ -1,5 +1,5 @@
-// Who hears of what, in which order: the one place where features are joined to the engine, as a constant.
-// To add a feature, write its file, enter its functions here, and what it remembers in the state below.
+// Connects the features to the engine, by listing the handlers of each hook, event and request in call
+// order. To add a feature, write its file, list its functions here, and add its fields to SchedulerState.
 import { type ExtensionRequest, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";
@@ -163,7 +163,7 @@ import { expireRemaining, noteRemaining, type Remaining } from "./workers/adapti
 import { finishRestarts, restart, restartTimedOut, restartWorkers } from "./workers/restart.js";
 import { retireWorkers, workerRetired } from "./workers/retire.js";
 
-/** The state of the engine, and what each feature remembers. */
+/** The engine's state, extended with the state of each feature. */
 export class SchedulerState extends EngineState {
   readonly features: Features = features;
   parked: Map<RequestId, Parked> = new Map();
@@ -171,7 +171,7 @@ export class SchedulerState extends EngineState {
   transfers: Map<number, RequestId> = new Map();
   nextTransfer = 0;
   scatterNext = 0;
-  /** What only Python can do. */
+  /** Work that is delegated to Python. */
   questions = new Questions(this.settings.python);
   shuffles = new Shuffles();
   extensions = new Extensions();
@@ -179,7 +179,7 @@ export class SchedulerState extends EngineState {
   metadataBytes = 0;
   topics = new TopicEvents();
   collected = new Collected();
-  /** What ran when; null as long as nobody has asked. */
+  /** Dask's task stream records. Null until a client first requests them. */
   taskStream: TaskStream | null = null;
   timeline = new Timeline();
   histories = new Histories();
@@ -286,7 +286,7 @@ const events: Events = {
   },
 };
 
-/** Gives out what only Python can do, and gives up what nobody can. */
+/** Assigns waiting work to Python, and fails the work that no process can take. */
 function giveUpQuestions(turn: Turn): void {
   for (const { id, task, error } of tendQuestions(turn)) {
     if (task.type === "unfold") materialized(turn, id, task, [{ error }]);
@@ -375,7 +375,7 @@ const requests: Requests = {
   shuffle_barrier: reachBarrier,
 };
 
-/** A request that is carried out at once. */
+/** Wraps a handler that completes immediately, and replies "OK". */
 function done<Request>(act: (turn: Turn, request: Request) => void) {
   return (turn: Turn, requestId: RequestId, request: Request) => {
     act(turn, request);
@@ -387,7 +387,7 @@ type Extension<Rest extends unknown[]> = {
   [O in ExtensionRequest["op"]]: (turn: Turn, asked: Asked<O>, ...rest: Rest) => void;
 };
 
-/** Requests to dask's scheduler extensions, which may keep them until they can be answered. */
+/** Handlers for Dask's scheduler extensions, which may defer their replies. */
 const extensionRequests: Extension<[]> = {
   variable_set: giveValue,
   variable_get: getVariable,
@@ -415,7 +415,7 @@ const extensionRequests: Extension<[]> = {
   stop_task_metadata: stopCollecting,
 };
 
-/** What becomes of a request that waits, when its time is up or nobody waits for the answer any more. */
+/** Handlers for waiting requests that time out (`isLate`) or are cancelled. */
 const endings: Partial<Extension<[isLate: boolean]>> = {
   variable_get: endGet,
   queue_get: endGetItems,
@@ -432,7 +432,7 @@ function endWaiting(turn: Turn, asked: Waiting, isLate: boolean): void {
   endings[asked.request.op]?.(turn, asked as never, isLate);
 }
 
-/** Answers those who waited long enough, and those whose task has become known. */
+/** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
 function tendExtensions(turn: Turn): void {
   giveAwaited(turn);
   expireLeases(turn);
@@ -441,30 +441,30 @@ function tendExtensions(turn: Turn): void {
   }
 }
 
-/** It is answered as if its time were up, unless it has its answer. */
+/** Sends the timeout reply to a withdrawn request, unless it has already been answered. */
 function withdrawRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
   const asked = turn.state.extensions.waiting.get(requestId);
   if (asked !== undefined) endWaiting(turn, asked, true);
 }
 
-/** Nobody waits for the answer any more. */
+/** Cleans up a request whose caller has disconnected. */
 function abandonRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
   const asked = turn.state.extensions.waiting.get(requestId);
   if (asked !== undefined) endWaiting(turn, asked, false);
   const parked = turn.state.parked.get(requestId);
-  // A restart under way is brought to its end although nobody waits for the answer.
+  // Restarts and copy jobs run to completion even without a caller.
   if (parked?.kind === "restart" || parked?.kind === "copies") return;
   if (parked?.kind === "scatter") freeArrivals(turn, parked);
   turn.state.parked.delete(requestId);
 }
 
-/** Parked requests whose time is up, and scatters that waited for a worker. */
+/** Expires overdue parked requests, and retries scatters that were waiting for a worker. */
 function tendParked(turn: Turn): void {
   for (const parked of [...turn.state.parked.values()]) {
     if (parked.kind === "scatter" && (turn.workersChanged || parked.beginsMs > 0)) {
       beginScatter(turn, parked);
     }
-    // As in dask, the time limit of a scatter is only for a worker to be there.
+    // As in Dask, a scatter's timeout only covers the wait for a worker.
     if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.beginsMs > 0)) continue;
     if (parked.kind === "shuffle-barrier") {
       tendBarrier(turn, parked);

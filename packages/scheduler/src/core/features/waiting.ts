@@ -1,6 +1,6 @@
-// What dask's scheduler extensions share: names, the values that clients leave under them, requests that
-// wait for one, and the clients without a connection that keep keys alive in the place of a thing. What is
-// waited for, and what is answered when the time is up, each extension knows itself.
+// State and helpers shared by Dask's scheduler extensions (variables, queues, events, locks and datasets):
+// names, stored values, size limits and waiting requests. Each extension decides what its requests wait
+// for, and how they time out.
 import {
   assert,
   type ClientId,
@@ -22,16 +22,16 @@ import { coreLimits } from "../limits.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
 
-/** A name as clients gave it, canonical: Python's names need not be text. */
+/** A name in canonical form. In Python, names need not be strings. */
 export type Name = TaskKey;
 
-/** A request, answered at once or kept until it can be, or until its time is up. */
+/** An extension request, which may have to wait for its reply. */
 export interface Waiting {
   requestId: RequestId;
-  /** Infinity: as long as its connection lives. */
+  /** Infinity if the request waits for as long as its connection is open. */
   deadlineMs: number;
   request: ExtensionRequest;
-  /** What a `queue_get` of several items has so far, and what a `queue_put` brings. */
+  /** The items that a `queue_get` has collected so far, or that a `queue_put` will add. */
   taken: Stored[];
 }
 
@@ -39,26 +39,26 @@ export interface Asked<O extends ExtensionRequest["op"]> extends Waiting {
   request: Extract<ExtensionRequest, { op: O }>;
 }
 
-/** A value as it was given: a task's by its key, else plain data. */
+/** A stored value: either the key of a future, or plain data. */
 export interface Stored {
   key: TaskKey | null;
   value: unknown;
-  /** Roughly, for the bound on all of them. */
+  /** The estimated size, which counts towards the total limit. */
   bytes: number;
 }
 
 export interface Variable {
   stored: Stored | null;
   getters: Set<RequestId>;
-  /** Futures handed to clients that have not confirmed that they want them: tokens per key. */
+  /** Tokens, by key, for futures that clients have read but not yet confirmed. */
   handedOut: Map<TaskKey, Map<string, ClientId | null>>;
 }
 
 export interface Queue {
   maxsize: number;
-  /** Clients that opened it and did not close it. */
+  /** The number of clients that have the queue open. */
   users: number;
-  /** What is before `head` is gone. */
+  /** Items before `head` have already been removed. */
   items: Stored[];
   head: number;
   getters: Set<RequestId>;
@@ -71,23 +71,23 @@ export interface Flag {
 }
 
 export interface Semaphore {
-  /** null: nobody has registered it here; it is known from leases of an earlier scheduler. */
+  /** Null if the semaphore is not registered, and only known from an earlier scheduler's leases. */
   maxLeases: number | null;
-  /** null: leases do not expire. */
+  /** Null if leases never expire. */
   leaseTimeoutMs: number | null;
-  /** When each was last confirmed. */
+  /** When each lease was last refreshed. */
   leases: Map<string, number>;
-  /** So many more may be held by clients of an earlier scheduler, which have not confirmed them yet. */
+  /** The number of leases that clients may still hold from an earlier scheduler. */
   reserved: number;
   waiters: Set<RequestId>;
 }
 
 export const takenLeases = ({ leases, reserved }: Semaphore): number => leases.size + reserved;
 
-/** What one MultiLock asked for or holds. */
+/** The locks that one MultiLock holds or is waiting for. */
 export interface LockHolder {
   locks: Set<Name>;
-  /** Locks it still needs; 0: it has what it asked for. */
+  /** The number of locks that it still needs. */
   left: number;
   requestId: RequestId | null;
 }
@@ -98,40 +98,40 @@ interface Dataset {
 }
 
 export class Extensions {
-  /** All requests that wait, and when each is to be looked at; entries may be stale. */
+  /** All waiting requests. `deadlines` orders them by timeout, and may have stale entries. */
   waiting: Map<RequestId, Waiting> = new Map();
   deadlines = new PriorityHeap<RequestId>();
-  /** Those that wait for a task to become known. */
+  /** Requests that wait for a task to become known. */
   awaitingKey: Set<RequestId> = new Set();
   variables: Map<Name, Variable> = new Map();
   tokens = 0;
   queues: Map<Name, Queue> = new Map();
-  /** Per queue, how many of its items refer to a key, handed out ones included. */
+  /** Reference counts of keys per queue, including items that were dequeued but not confirmed. */
   queueRefs: Map<Name, Map<TaskKey, number>> = new Map();
   flags: Map<Name, Flag> = new Map();
   semaphores: Map<Name, Semaphore> = new Map();
   /** Semaphores with leases that may expire. */
   leased: Set<Semaphore> = new Set();
   nextLeaseCheckMs = 0;
-  /** The longest lease of the locks that were forgotten for want of room; undefined: none was. */
+  /** The longest lease timeout among the evicted locks. Undefined if none was evicted. */
   forgottenLeaseMs: number | undefined;
-  /** Who asked for a lock, in order; the first holds it. */
+  /** The holder ids queued for each lock. The first holds the lock. */
   locks: Map<Name, string[]> = new Map();
   lockHolders: Map<string, LockHolder> = new Map();
   datasets: Map<Name, Dataset> = new Map();
-  /** Marks that came on the stream of a client before its request did. */
+  /** Flush markers that arrived on a client's stream before their request. */
   flushed: Map<string, ClientId> = new Map();
-  /** Requests that wait for their mark. */
+  /** Requests that wait for their flush marker. */
   flushing: Map<string, RequestId> = new Map();
-  /** Of metadata of tasks, in the order in which they were started: which one it was, from 1. */
+  /** Task metadata collectors, each with its sequence number (from 1), oldest first. */
   collectors: Map<string, number> = new Map();
-  /** Of variables, queues and datasets. */
+  /** The bytes stored in variables, queues and datasets. */
   heldBytes = 0;
-  /** In queues, handed-out futures included. */
+  /** The number of items in queues, including those of blocked puts. */
   heldItems = 0;
 }
 
-/** A heap is cleared of stale entries when it has more than this beside the current ones. */
+/** The deadline heap is rebuilt when it exceeds twice the number of waiting requests by this much. */
 const staleMax = 1_000;
 
 export function askedOf(turn: Turn, requestId: RequestId, request: ExtensionRequest): Waiting {
@@ -140,7 +140,7 @@ export function askedOf(turn: Turn, requestId: RequestId, request: ExtensionRequ
   return { requestId, deadlineMs, request, taken: [] };
 }
 
-/** Keeps a request in a line until somebody answers it or its time is up; false: it was refused. */
+/** Adds a request to a wait queue. Rejects it and returns false if too many are already waiting. */
 export function park(turn: Turn, asked: Waiting, line: Set<RequestId>): boolean {
   const { extensions } = turn.state;
   if (extensions.waiting.size >= coreLimits.extensionWaiting) {
@@ -154,7 +154,7 @@ export function park(turn: Turn, asked: Waiting, line: Set<RequestId>): boolean 
   return true;
 }
 
-/** Looks at a waiting request again at its deadline. */
+/** Schedules the timeout of a waiting request. */
 export function schedule(turn: Turn, { requestId, deadlineMs }: Waiting): void {
   if (deadlineMs === Number.POSITIVE_INFINITY) return;
   const { extensions } = turn.state;
@@ -174,12 +174,12 @@ function clearStale(extensions: Extensions): void {
   }
 }
 
-/** The time of a request is up. dask's error has no text, and whoever asked knows for what. */
+/** Rejects a request with a TimeoutError, which has no message, as in Dask. */
 export function refuseLate(turn: Turn, { requestId }: Waiting): void {
   refuse(turn, requestId, "", "TimeoutError");
 }
 
-/** Takes a request out of the line that it waits in; undefined if it waits no more. */
+/** Removes a request from its wait queue and returns it, or undefined if it is no longer waiting. */
 export function unpark(
   turn: Turn,
   requestId: RequestId,
@@ -192,7 +192,7 @@ export function unpark(
   return asked;
 }
 
-/** The request that has waited longest in a line, taken out. */
+/** Removes and returns the oldest request in a wait queue. */
 export function next(turn: Turn, line: Set<RequestId>): Waiting | undefined {
   for (const requestId of line) {
     const asked = unpark(turn, requestId, line);
@@ -201,7 +201,7 @@ export function next(turn: Turn, line: Set<RequestId>): Waiting | undefined {
   return undefined;
 }
 
-/** A request whose time is up and that still waits, where it was; undefined: there is none. */
+/** Returns the next timed-out request, if any, without removing it from its wait queue. */
 export function nextOverdue(turn: Turn): Waiting | undefined {
   const { deadlines, waiting } = turn.state.extensions;
   while (deadlines.items.length > 0) {
@@ -216,17 +216,17 @@ export function nextOverdue(turn: Turn): Waiting | undefined {
   return undefined;
 }
 
-/** What an empty value takes. */
+/** The estimated size of an empty value. */
 const leastBytes = 32;
 
-/** The value of a request: a future by its key, else data. */
+/** Converts a request's future or data to a stored value. */
 export function storedOf(request: { key?: unknown; data?: unknown }, key: TaskKey | null): Stored {
   if (key !== null) return { key, value: null, bytes: leastBytes + key.length };
   const value = request.data ?? null;
   return { key: null, value, bytes: bytesIn(value) };
 }
 
-/** Roughly; the depth of what the wire lets in is bounded. */
+/** Estimates a value's size. Recursion is safe, because the protocol limits nesting depth. */
 export function bytesIn(value: unknown): number {
   if (typeof value === "string") return leastBytes + value.length;
   if (typeof value !== "object" || value === null || value instanceof WholeFloat) return 8;
@@ -239,7 +239,7 @@ export function bytesIn(value: unknown): number {
   return bytes;
 }
 
-/** dask's record of a value, with how its task stands. */
+/** Returns Dask's record for a value, including the task's state for a future. */
 export function recordOf(turn: Turn, { key, value }: Stored): Record<string, unknown> {
   if (key === null) return { type: "msgpack", value };
   const task = turn.state.tasks.get(key);
@@ -266,7 +266,7 @@ function namesOf(extensions: Extensions): number {
   return all.reduce((sum, { size }) => sum + size, 0);
 }
 
-/** Programs have a lock for each file, and close none. One that is asked for again is made anew. */
+/** Evicts idle locks, since programs often create one per file. They are recreated on the next acquire. */
 function forgetFreeLocks(extensions: Extensions): void {
   for (const [name, one] of extensions.semaphores) {
     if (one.maxLeases !== 1 || takenLeases(one) > 0 || one.waiters.size > 0) continue;
@@ -288,7 +288,7 @@ export function hasRoomForBytes(turn: Turn, asked: Waiting, bytes: number): bool
   return false;
 }
 
-/** The canonical form of a name, in memory of its own. */
+/** Returns the canonical form of a name, copied so that it does not retain its message. */
 export const nameOf = (wire: WireKey): Name => ownKey(taskKey(wire));
 
 /** Python's `str` of a name. */

@@ -1,6 +1,6 @@
-// Chains: our workers are sent the only dependent of a task that they still compute, if they will have all
-// of its inputs, and so go on without asking. In the scheduler it stays `waiting` until then, and is called
-// back if the task before it leaves that worker.
+// Sends chains of tasks ahead. A task's only dependent goes to the same acme worker before it is ready, if
+// all its inputs will be there, so that the worker can continue without a round trip. On the scheduler it
+// stays `waiting` until its inputs exist, and is recalled if its predecessor leaves that worker unfinished.
 import { each, firstOf, has, sizeOf } from "../engine/collections.js";
 import { tellToCompute } from "../engine/dispatch.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "../engine/model.js";
@@ -14,7 +14,7 @@ import { policyLimits } from "./limits.js";
 
 const neverAhead = flag.actor | flag.suspect | flag.lostDependencies;
 
-/** Sends what comes after the tasks that went to workers in this step. */
+/** Sends ahead the chains that follow the tasks dispatched in this step. */
 export function sendAhead(turn: Turn): void {
   for (const task of turn.leaders) {
     const worker = task.processing?.worker;
@@ -23,7 +23,7 @@ export function sendAhead(turn: Turn): void {
   turn.leaders.length = 0;
 }
 
-/** Somebody new needs a task: if that is being computed, or is sent ahead, so may the new one be. */
+/** Notes that `input` has a new dependent, which may extend a chain that is already on a worker. */
 export function noteFollower(turn: Turn, input: Task): void {
   const { ahead } = turn.state;
   let task: Task | undefined = input;
@@ -31,7 +31,7 @@ export function noteFollower(turn: Turn, input: Task): void {
   if (task !== undefined) noteLeader(turn, task);
 }
 
-/** An input that is not there yet. */
+/** Returns an input that has not been computed yet. */
 function madeInput(task: Task): Task | undefined {
   for (const input of each(task.dependencies)) if (input.whoHas === null) return input;
   return undefined;
@@ -42,7 +42,7 @@ function follow(turn: Turn, leader: Task, worker: WorkerState): void {
   let sent = 0;
   let task = nextOf(leader);
   for (; task !== null && ahead.get(task) === worker; task = nextOf(task)) sent += 1;
-  // Several in one message cost less than one each time.
+  // Wait until half of the chain is done, because sending tasks in batches is cheaper.
   if (sent > policyLimits.chainTasks / 2) return;
   for (; task !== null && sent < policyLimits.chainTasks; sent++) {
     if (!canGoAhead(turn.state, task, worker)) return;
@@ -52,13 +52,13 @@ function follow(turn: Turn, leader: Task, worker: WorkerState): void {
   }
 }
 
-/** The only task that needs this one. */
+/** Returns a task's dependent if it has exactly one, and null otherwise. */
 const nextOf = (task: Task): Task | null =>
   sizeOf(task.dependents) === 1 ? firstOf(task.dependents) : null;
 
 function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
   if (task.state !== "waiting" || isSet(task, neverAhead) || !isNative(task)) return false;
-  // The window counts a chain's time with its first task, but not its bytes.
+  // Skip tasks with large arguments, because the window accounts for a chain's time but not its bytes.
   if (specBytes(task) > policyLimits.prefetchBytes / policyLimits.prefetchTasks) return false;
   if (state.ahead.has(task) || sizeOf(task.dependencies) > policyLimits.fanIn) return false;
   for (const input of each(task.dependencies)) {
@@ -69,7 +69,7 @@ function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolea
 }
 
 /**
- * Books a task on the worker that has it already, now that its last input is there.
+ * Moves a task that was sent ahead to `processing`, now that its last input exists.
  *
  * @returns false if it was not sent ahead, or has to run elsewhere
  */
@@ -86,7 +86,7 @@ export function beginAhead(turn: Turn, task: Task): boolean {
   return true;
 }
 
-/** A task that was sent ahead is not to run there, nor is what comes after it. */
+/** Revokes a task that was sent ahead, along with the rest of its chain. */
 export function recall(turn: Turn, task: Task): void {
   const { ahead } = turn.state;
   const worker = ahead.get(task);
@@ -100,7 +100,7 @@ export function recall(turn: Turn, task: Task): void {
   recallAfter(turn, task);
 }
 
-/** A task left its worker undone: what was sent there to come after it is called back. */
+/** Revokes the chain that follows a task which left its worker unfinished. */
 export function recallAfter(turn: Turn, task: Task): void {
   if (turn.state.ahead.size === 0) return;
   for (const dependent of each(task.dependents)) recall(turn, dependent);

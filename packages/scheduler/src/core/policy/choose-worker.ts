@@ -1,5 +1,5 @@
-// The worker that a ready task is meant for, unless it is a root task: the one where it would start first.
-// Corresponds to dask's decide_worker.
+// Chooses the worker for a ready non-root task: the one where it would start first. Corresponds to Dask's
+// decide_worker.
 import { each, someFrom } from "../engine/collections.js";
 import { type Constraint, flag, isSet, type Task, type WorkerState } from "../engine/model.js";
 import { type EngineState, randomBelow } from "../engine/state.js";
@@ -9,20 +9,20 @@ import { sendingUs } from "./estimates.js";
 import { policyLimits } from "./limits.js";
 import { hasIdleThread, openWorker } from "./open-workers.js";
 
-/** The worker for a task that is not a root task; null: all that may run it are kept for suspects. */
+/** Returns the best worker, or null if none is eligible or all are reserved for suspect tasks. */
 export function chooseWorker(state: EngineState, task: Task): WorkerState | null {
   if (isSet(task, flag.actor)) return cheapest(state, task, withFewestActors(state, task));
   const holders = mainHolders(state, task);
   const open = openWorker(state, task.constraint);
   if (holders.size === 0) return open ?? cheapest(state, task, sample(state, task.constraint));
-  // It would steal the task a moment later. One that has other work is better left to that.
+  // Also consider an idle worker, which would steal the task anyway, unless other work is waiting for it.
   const hasOtherWork = task.constraint.queue.size > 0 || open?.queues.has(task.constraint);
   const isIdle = open !== null && hasIdleThread(open) && !hasOtherWork;
   if (isIdle && !staysWithInputs(task, open)) holders.add(open);
   return cheapest(state, task, holders) ?? open;
 }
 
-/** Actors stay where they are: spread them, whatever happens to be idle now. */
+/** Actors never move, so spread them evenly regardless of the current load. */
 function withFewestActors(state: EngineState, task: Task): WorkerState[] {
   const counts = new Map<WorkerState, number>();
   for (const worker of validWorkers(state, task.constraint)) counts.set(worker, 0);
@@ -36,9 +36,9 @@ function withFewestActors(state: EngineState, task: Task): WorkerState[] {
 }
 
 /**
- * Workers that hold the inputs which take longest to move. With those of the smaller ones, large blocks
- * would go to and fro between busy workers whenever one has a little less to do. What many tasks need is
- * fetched once for all of them, and counts as so much smaller.
+ * Returns the workers that hold the inputs that are slowest to transfer. Including holders of small inputs
+ * would move large blocks back and forth on every small change in load. An input's cost is divided among
+ * its waiting dependents, because it is fetched once for all of them.
  */
 function mainHolders(state: EngineState, task: Task): Set<WorkerState> {
   const valid = validWorkers(state, task.constraint);
@@ -64,7 +64,7 @@ function sample(state: EngineState, constraint: Constraint): Iterable<WorkerStat
   return Array.from({ length: policyLimits.sampleSize }, one);
 }
 
-/** Where the task would start first; of equals, the worker that has less to do, then that holds less. */
+/** Returns the worker where the task would start first. Ties go to less work, then less stored data. */
 function cheapest(state: EngineState, task: Task, workers: Iterable<WorkerState>) {
   let best: WorkerState | null = null;
   let bestUs = Number.POSITIVE_INFINITY;

@@ -1,24 +1,24 @@
-// The cost function of placement and of work stealing: how soon a task would start on a worker.
-// It compares estimates only, and moves nothing.
+// The cost function shared by placement and work stealing: the estimated time until a task would start on a
+// worker.
 import type { Load, Task, Usage, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { durationUs, isKnown, transferUs } from "./estimates.js";
 import { peek } from "./ready-queue.js";
 import { exceeds, slotsOf, supplyOf } from "./window.js";
 
-/** The work that stands before a task on a worker. */
+/** The work ahead of a task on a worker. */
 export interface Backlog {
   readonly worker: WorkerState;
   /** Tasks in the worker's window. */
   readonly load: Load;
-  /** Tasks in its local queue, and the duration of each. */
+  /** The number of tasks in the worker's local queue. `queuedUs` is the duration of each. */
   readonly queued: number;
   readonly queuedUs: number;
 }
 
 /**
- * The backlog for a task that joins a worker now. The first task of the queue stands for all: a sum kept
- * per queue would go on counting guesses after the duration is known.
+ * Returns the backlog for a task added to a worker now. The first queued task's duration is used for the
+ * whole queue, because a running sum would keep the initial guesses after real durations are known.
  */
 export function backlogOf(worker: WorkerState, task: Task): Backlog {
   const queue = worker.queues.get(task.constraint);
@@ -27,7 +27,7 @@ export function backlogOf(worker: WorkerState, task: Task): Backlog {
   return { worker, load: worker.load, queued, queuedUs: first === null ? 0 : durationUs(first) };
 }
 
-/** A backlog of nothing but these tasks in the window. */
+/** Returns a backlog with the given window load and an empty queue. */
 export const windowBacklog = (worker: WorkerState, load: Load): Backlog => ({
   worker,
   load,
@@ -36,16 +36,16 @@ export const windowBacklog = (worker: WorkerState, load: Load): Backlog => ({
 });
 
 /**
- * The time until a task starts: its wait for threads and resources, and the transfer of its inputs.
+ * Estimates the time until a task starts: the wait for threads and resources, plus input transfers.
  *
- * @param waitedMs - how long it has waited there. It is expected to wait as long again, whatever the
- *   estimates say, so a wrong one costs at most as much as the transfer that it put off.
+ * @param waitedMs - how long the task has already waited. It is assumed to wait at least that long again,
+ *   so a wrong estimate delays it by no more than the cost of moving it.
  */
 export function startUs(state: EngineState, task: Task, backlog: Backlog, waitedMs = 0): number {
   return Math.max(waitUs(task, backlog), waitedMs * 1000) + transferUs(state, task, backlog.worker);
 }
 
-/** The wait for the scarcest of what a task needs; 0 if all of it is free. */
+/** Estimates the longest wait for a task's threads and resources, or 0 if all are free. */
 export function waitUs(task: Task, backlog: Backlog): number {
   const { worker, load } = backlog;
   let us = waitForUs(backlog, load.threads, worker.nthreads, slotsOf(task));
@@ -63,8 +63,9 @@ function waitForUs(backlog: Backlog, usage: Usage | undefined, supply: number, n
 }
 
 /**
- * Whether a guess of its duration is no reason to take a task from its inputs. Python's workers hold live
- * objects, such as sockets, and programs written for Dask count on quick tasks running where those are.
+ * Checks whether a task of unknown duration should stay with its inputs. Python workers can hold
+ * unpicklable objects such as sockets, and Dask programs rely on short tasks running where those objects
+ * are.
  */
 export const staysWithInputs = (task: Task, worker: WorkerState): boolean =>
   worker.acme === 0 && task.dependencies !== null && !isKnown(task);

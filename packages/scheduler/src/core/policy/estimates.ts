@@ -1,5 +1,5 @@
-// What the scheduler expects of a task: its duration, its size, and the time to fetch its inputs.
-// Durations are moving averages per prefix, as dask keeps them.
+// Estimates a task's duration, memory use and input transfer time. As in Dask, durations are moving
+// averages per key prefix.
 import { each, firstOf, has, sizeOf } from "../engine/collections.js";
 import { flag, isSet, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
 import { Slab } from "../engine/run-specs.js";
@@ -7,7 +7,7 @@ import type { EngineState } from "../engine/state.js";
 import { coreLimits } from "../limits.js";
 import { policyLimits } from "./limits.js";
 
-/** Takes the measured times of a finished task into the average of its prefix. */
+/** Updates a prefix's average duration with a finished task's measured time. */
 export function learnDuration(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]) {
   const { prefix } = task.group;
   const weight = policyLimits.durationWeight;
@@ -19,14 +19,14 @@ export function learnDuration(task: Task, startstops: readonly ReadonlyMap<strin
   }
 }
 
-/** A time that a worker reports, in whole microseconds. A clock that went back counts as no time. */
+/** Converts a reported duration to whole microseconds. Negative values, from clock changes, become 0. */
 export const reportedUs = (seconds: number): number =>
   seconds > 0 ? Math.min(Math.round(seconds * 1e6), coreLimits.longestDurationMs * 1000) : 0;
 
-/** Types that dask's `serialize` takes apart; their subclasses it pickles whole. */
+/** Types that Dask's `serialize` sends item by item. Their subclasses are pickled whole. */
 const collectionTypes: ReadonlySet<string> = new Set(["dict", "list", "set", "tuple"]);
 
-/** A task has finished with a result of this type: others of its prefix are expected to do the same. */
+/** Records a result's size and transfer time, as the estimate for other tasks with its prefix. */
 export function learnResult(
   state: EngineState,
   task: Task,
@@ -51,10 +51,10 @@ export function prefixDurationUs(prefix: TaskPrefix): number {
 }
 
 /**
- * The work that a task brings to its worker beyond its own: what follows from it mostly runs there, and
- * before others of its kind. A task that waits for several inputs counts in part for each.
+ * Estimates the downstream work that a task brings to its worker, since dependents usually run there before
+ * the next root task. A dependent's duration is divided among its inputs.
  *
- * @param tasks - how many are looked at; of more dependents than that, one stands for all
+ * @param tasks - the lookahead budget. With more dependents than this, the first represents them all.
  */
 export function followingUs(task: Task, tasks: number = policyLimits.lookahead): number {
   if (task.waiters === 0 || tasks < 1) return 0;
@@ -69,7 +69,8 @@ export function followingUs(task: Task, tasks: number = policyLimits.lookahead):
 
 function shareUs(task: Task, next: Task, tasks: number): number {
   if (next.state !== "waiting" || next.constraint !== task.constraint) return 0;
-  // Behind a barrier, a guess would hold back all short tasks before it could be corrected.
+  // Ignore a join of unknown duration. The guess would throttle all its inputs before it could be
+  // corrected.
   if (next.waitingOn > 1 && !isKnown(next)) return 0;
   return Math.floor((durationUs(next) + followingUs(next, tasks - 1)) / sizeOf(next.dependencies));
 }
@@ -77,7 +78,7 @@ function shareUs(task: Task, next: Task, tasks: number): number {
 export const bytesOf = (task: Task): number =>
   task.nbytes >= 0 ? task.nbytes : coreLimits.unknownBytes;
 
-/** What a task of our clients takes along to a worker: its arguments, and its share of its template. */
+/** Returns the bytes sent with a native task: its arguments, plus its share of the template. */
 export function specBytes({ spec, item }: Task): number {
   if (!(spec instanceof Slab)) return 0;
   const { bytes, tasks } = spec.templateAt(item);
@@ -85,8 +86,8 @@ export function specBytes({ spec, item }: Task): number {
 }
 
 /**
- * Whether a task starts a computation: it has no inputs, or is one of many with hardly anything before
- * them. Dask calls such tasks root-ish.
+ * Checks whether a task is a root task ("root-ish" in Dask): it has no inputs, or belongs to a large group
+ * with very few dependencies.
  */
 export function isRoot(state: EngineState, task: Task): boolean {
   if (isSet(task, flag.actor | flag.neverRoot | flag.loose)) return false;
@@ -104,7 +105,7 @@ export function inputBytes(task: Task): number {
   return bytes;
 }
 
-/** The memory that a task's result takes beyond its share of the inputs, which are released after it. */
+/** Estimates a task's net memory growth: its result, minus its share of the inputs released after it. */
 export function growthBytes(task: Task): number {
   let bytes = task.group.prefix.resultBytes;
   for (const input of each(task.dependencies)) bytes -= bytesOf(input) / input.waiters;
@@ -113,7 +114,7 @@ export function growthBytes(task: Task): number {
 
 export const latencyUs = policyLimits.latencyMs * 1000;
 
-/** The time that a value takes from one worker to another, without the latency. */
+/** Estimates a value's transfer time between workers, excluding latency. */
 export function sendingUs(state: EngineState, value: Task): number {
   const bytes = bytesOf(value);
   const us = (1e6 * bytes) / state.settings.bandwidthBytesPerSecond;

@@ -1,21 +1,21 @@
-// Every number that decides where and when a task runs. scheduling-cases.test.ts shows what a change of
-// one does to the cases that are known to be hard.
+// The constants of the scheduling policy. scheduling-cases.test.ts shows how changing one affects the known
+// hard cases.
 const MiB = 2 ** 20;
 
 export const policyLimits = Object.freeze({
-  /** The prefetch window of one thread, or of one unit of a resource: expected run time, … */
+  /** The expected run time that fits in the prefetch window, per thread or unit of a resource. */
   prefetchMs: 40,
-  /** … tasks, however short they are, … */
+  /** The most tasks in a thread's window, however short they are. */
   prefetchTasks: 256,
-  /** … and bytes of arguments and expected results. Two tasks always fit. */
+  /** The bytes of arguments and expected results in a thread's window. Two tasks always fit. */
   prefetchBytes: 16 * MiB,
-  /** Behind a task that is shorter than this, a second one always fits. */
+  /** A task shorter than this always leaves room in the window for a second task. */
   shortTaskMs: 100,
-  /** Tasks that are not root tasks may fill time and tasks so many times over. */
+  /** The factor by which non-root tasks may exceed the window's limits on time and tasks. */
   prefetchDepth: 2,
   /** A window with more tasks than this per thread is refilled only when it is half empty. */
   refillTasks: 4,
-  /** A worker is stalled if a thread is idle and an input is so much later than expected. */
+  /** A worker is stalled if a thread is idle while an input is overdue by this much. */
   stalledMs: 1_000,
   /** Tasks of one chain that a worker gets before their inputs exist. */
   chainTasks: 32,
@@ -24,25 +24,25 @@ export const policyLimits = Object.freeze({
   unknownDurationMs: 500,
   /** Weight of the newest run in the average duration of a function. */
   durationWeight: 0.5,
-  /** Time to ask another process for anything at all: an input, or a task to steal. */
+  /** The assumed round-trip time of a request, such as fetching an input or stealing a task. */
   latencyMs: 10,
-  /** Python sends a dict, list, set or tuple item by item, and neither worker computes meanwhile. */
+  /** The rate at which Python sends a dict, list, set or tuple: item by item, blocking both workers. */
   collectionBytesPerSecond: 2e6,
-  /** The most that this adds, since a large collection is more likely to hold a few arrays. */
+  /** The cap on that extra time, since a large collection probably holds just a few arrays. */
   collectionMs: 1_000,
 
   /** Dask's test for root tasks: their group depends on fewer tasks than this. */
   rootDependencies: 5,
   /** A task with more inputs than this joins no range and is part of no chain. */
   fanIn: 32,
-  /** Later tasks that are looked at for the work that follows a task, and for the join of its range. */
+  /** The downstream tasks examined to estimate follow-up work, or to find where a range's results meet. */
   lookahead: 8,
   /** Tasks form a range only if moving a result takes this share of the time to compute it. */
   rangeTransferShare: 0.1,
 
-  /** Workers, queues or tasks that one decision compares; of more, a sample is taken. */
+  /** The most workers, queues or tasks that one decision compares. Larger sets are sampled. */
   sampleSize: 20,
-  /** The idle worker that finished last is preferred until it holds so much more than another. */
+  /** The most recently active idle worker is preferred, unless it holds this much more data than another. */
   warmWorkerBytes: 16 * MiB,
   /** How often idle workers look again for tasks to steal. */
   stealIntervalMs: 100,

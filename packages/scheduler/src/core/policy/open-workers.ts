@@ -1,6 +1,6 @@
-// The workers that have room for a root task, by how full their windows are, so that the least loaded one
-// is found without looking at all: bucket 0 holds idle workers, 1 to 16 the sixteenths of a window.
-// Corresponds to dask's idle and saturated.
+// Indexes the "open" workers, which have room for a root task, so that the least loaded is found without a
+// scan. Bucket 0 holds idle workers, and bucket n those whose window is up to n/16 full. Corresponds to
+// Dask's idle and saturated sets.
 import { getOrInsert } from "@acme/runtime/values";
 import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
@@ -11,13 +11,13 @@ import { awaitsRefill, fullness, hasRoom, isOversubscribed } from "./window.js";
 export const takesTasks = (worker: WorkerState): boolean =>
   isRunning(worker) && worker.reservedFor === null;
 
-/** Whether it has a thread for which no task is there or being stolen. */
+/** Checks whether a worker has a free thread, and no stolen task on its way. */
 export const hasIdleThread = (worker: WorkerState): boolean =>
   worker.busySlots < worker.nthreads && worker.stealsComing === 0;
 
 /**
- * The depth of its window for root tasks. A stalled worker gets one more window of them and no more: with
- * a slow network, all root tasks would else run before any of their results is used.
+ * Returns a worker's window depth for root tasks. A stalled worker gets only one extra window. Without that
+ * limit, a slow network would let all root tasks run before any result is consumed.
  */
 export const rootDepth = (worker: WorkerState): number =>
   worker.stalled ? policyLimits.prefetchDepth : 1;
@@ -50,8 +50,9 @@ export const isOpen = (worker: WorkerState, kind: Constraint): boolean =>
   worker.bucket >= 0 && hasRoom(worker, kind, rootDepth(worker));
 
 /**
- * The least loaded worker that has room for a root task of this kind, or null. Of idle ones it is the one
- * that finished last, unless that holds much more than another: it is awake, and has the function loaded.
+ * Returns the least loaded worker with room for a root task of this kind, or null. Among idle workers it
+ * prefers the last to finish a task, which is awake and has the function loaded, unless that worker holds
+ * much more data.
  */
 export function openWorker(state: EngineState, kind: Constraint): WorkerState | null {
   if (kind.open.size === 0) return null;

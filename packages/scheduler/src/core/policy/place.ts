@@ -1,6 +1,21 @@
-// Placement, at the end of each step. A ready task waits in the scheduler: a root task in the shared
-// queue, any other in the local queue of the worker where it would start first. A worker with room in its
-// prefetch window takes from its local queues, and then from the shared ones.
+// The entry point of the scheduling policy, which assigns ready tasks to workers at the end of each step. A
+// root task (one with no or few inputs) waits in a shared queue. Any other task waits in the local queue of
+// the worker where it would start first (cost.ts). A worker fills its prefetch window (window.ts) from its
+// local queues, and then from the shared ones. Idle workers then steal tasks (steal.ts).
+//
+// Invariants:
+// - After placement, every ready task is `processing`, `queued` or `no-worker`.
+// - A queued task is in exactly one queue, and no local queue is empty.
+// - A worker's load is the sum of the demands of its `processing` tasks.
+// - A task is sent only while the window has room, which limits how far producers run ahead of consumers.
+//   The exceptions are actors, chains, subtasks, tasks bound to one worker, and a stalled worker's local
+//   tasks.
+//
+// Example: workers A and B have one thread each, and 100 root tasks are known to take 10 ms each. A window
+// holds 40 ms, so each worker gets 4 tasks, and 92 stay in the shared queue. A client then submits `y`,
+// which needs a 100 MB result on A. Non-root tasks may fill the window to 80 ms, so `y` is sent to A at
+// once. If B becomes idle, it steals `y` only if the expected wait on A exceeds the transfer time of about
+// 1 s.
 import { rotate } from "../engine/collections.js";
 import { dispatch } from "../engine/dispatch.js";
 import { pinnedWorker } from "../engine/failed-transfers.js";
@@ -39,7 +54,7 @@ export function place(turn: Turn): void {
   for (const worker of state.changedWorkers) sendLocal(turn, worker);
   sendShared(turn);
   sendNested(turn);
-  // Those that kept room for urgent root tasks, which others have taken.
+  // Fill any room that workers kept for urgent root tasks which went elsewhere.
   for (const worker of state.changedWorkers) sendLocal(turn, worker);
   placeSuspects(turn);
 }
@@ -66,7 +81,7 @@ function placeOne(turn: Turn, task: Task): void {
   else if (isReserved(turn, task)) setAside(turn, task);
   else if (runsAlone) (hasWorkers ? queueAlone : waitForWorker)(turn, task);
   else if (isRoot(state, task)) {
-    // Without restrictions it is queued even while there is no worker, as in Dask.
+    // As in Dask, an unrestricted root task is queued even if there is no worker.
     if (hasWorkers || !task.constraint.restricted) sendOrQueue(turn, task, null);
     else waitForWorker(turn, task);
   } else {
@@ -93,9 +108,9 @@ function waitForWorker(turn: Turn, task: Task): void {
 }
 
 /**
- * Sends a task that would leave its queue again in this step.
+ * Sends a task directly if it would be dequeued in this step anyway. Returns whether it was sent.
  *
- * @param meant - the worker that it is meant for; null: it is a root task
+ * @param meant - the chosen worker, or null for a root task
  */
 function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean {
   const { state } = turn;
@@ -114,9 +129,9 @@ function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean 
 }
 
 /**
- * Tasks that use results have a deeper window than those that fill memory with new ones: they pass these,
- * and their inputs are fetched while earlier tasks run. A stalled worker gets them all, as it is not known
- * which of them can run.
+ * Returns the window depth for a task. Consumers of results get a deeper window than producers, so that
+ * they overtake the producers and their inputs are fetched early. A stalled worker gets all its consumers,
+ * because the scheduler cannot tell which of them can run.
  */
 function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
   if (isRoot(state, task) || growthBytes(task) >= largestBytes) return rootDepth(worker);
@@ -124,8 +139,8 @@ function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
 }
 
 /**
- * Whether a worker has room for a task that is meant for it, and no root task is more urgent. Tasks that
- * other tasks submitted are urgent: their parents keep a thread each while they wait.
+ * Checks whether a worker has room for one of its local tasks, and no root task is more urgent. Subtasks
+ * are urgent, because each waiting parent holds a thread.
  */
 function takesLocal(state: EngineState, worker: WorkerState, task: Task): boolean {
   const { constraint } = task;
@@ -150,7 +165,7 @@ export function sendLocal(turn: Turn, worker: WorkerState): void {
   }
 }
 
-/** Deals out root tasks while there is room, best priority over all constraints first. */
+/** Assigns root tasks while workers have room, in priority order across all constraints. */
 function sendShared(turn: Turn): void {
   const { state } = turn;
   let queues = Array.from(state.queued, ({ queue }) => queue);
@@ -158,16 +173,16 @@ function sendShared(turn: Turn): void {
     if (turn.placementsLeft <= 0) return;
     const worker = openWorker(state, task.constraint);
     if (worker !== null) sendBatch(turn, task.constraint, worker, queues.length === 1);
-    // All in one pass: tasks that each ask for something else are as many constraints.
+    // Drop all blocked queues in one pass, because there may be a separate constraint for every task.
     else
       queues = queues.filter((one) => one.size > 0 && openWorker(state, one.constraint) !== null);
   }
 }
 
 /**
- * Gives a worker consecutive tasks of a shared queue, up to its share of them.
+ * Sends a worker consecutive tasks from a shared queue, up to its fair share.
  *
- * @param isOnlyQueue - if not, one task: the next one in priority may be in another queue
+ * @param isOnlyQueue - if false, sends one task, because the next in priority may be in another queue
  */
 function sendBatch(turn: Turn, kind: Constraint, worker: WorkerState, isOnlyQueue: boolean): void {
   const { state } = turn;
@@ -181,7 +196,7 @@ function sendBatch(turn: Turn, kind: Constraint, worker: WorkerState, isOnlyQueu
   } while (--left > 0 && kind.queue.size > 0 && turn.placementsLeft > 0 && isOpen(worker, kind));
 }
 
-/** Gives tasks of tasks that found no room to workers on which they would run next. */
+/** Sends queued subtasks to workers with full windows, if they would run next there. */
 function sendNested(turn: Turn): void {
   const { state } = turn;
   for (const { queue } of state.queued) {
@@ -194,7 +209,7 @@ function sendNested(turn: Turn): void {
   }
 }
 
-/** The best of the first tasks of these queues. */
+/** Returns the highest-priority accepted task at the head of any of these queues. */
 function bestOf(queues: Iterable<ReadyQueue>, accepts = (_: Task): boolean => true): Task | null {
   let best: Task | null = null;
   for (const queue of queues) {
@@ -205,12 +220,12 @@ function bestOf(queues: Iterable<ReadyQueue>, accepts = (_: Task): boolean => tr
   return best;
 }
 
-/** Workers came, went or changed: tasks that had none, or whose worker will not run them, start over. */
+/** After workers have changed, places the tasks that had no worker or whose worker cannot run them. */
 function placeAgain(turn: Turn): void {
   const state = turn.state;
   for (const queue of state.localQueues) {
     const worker = queue.worker as WorkerState;
-    // A paused worker keeps its queues. It mostly resumes soon, and idle workers steal from it meanwhile.
+    // A paused worker keeps its queues. It usually resumes soon, and idle workers can steal meanwhile.
     const stays = !worker.leaving && (worker.status === "running" || worker.status === "paused");
     if (stays && fits(queue.constraint.spec, worker)) continue;
     for (const task of queuedTasks(queue)) recommend(turn, task, "released");

@@ -1,5 +1,6 @@
-// Root tasks whose results meet in one later task are a range: the graph's order puts them side by side,
-// and one worker gets them all, so that the results need not move. Dask calls this co-assignment.
+// Assigns a "range" to a single worker: root tasks that are adjacent in the graph's order, and whose
+// results feed the same later task (their join). This avoids transferring the results. Dask calls it
+// co-assignment.
 import { each, firstOf, sizeOf } from "../engine/collections.js";
 import { codeOf, type Task, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
@@ -9,12 +10,12 @@ import { policyLimits } from "./limits.js";
 import { moveTo } from "./ready-queue.js";
 
 /**
- * Moves the rest of a task's range into the local queue of the worker that gets the task. It is no more
- * than the worker's share of such tasks, so that near the end all workers help before later work begins.
+ * Moves the rest of a task's range to the local queue of its worker. At most the worker's fair share is
+ * moved, so that all workers help with the last tasks before later work begins.
  */
 export function assignRange(state: EngineState, task: Task, worker: WorkerState): void {
   const { constraint, group } = task;
-  // Other workers would go on to tasks of a lower user priority while these wait.
+  // With several user priorities, other workers would run lower-priority tasks while the range waits.
   if (constraint.queue.levelOf.size > 1) return;
   const queued = group.prefix.states[codeOf("queued")] as number;
   let left = Math.ceil(queued / validWorkers(state, constraint).size) - 1;
@@ -26,12 +27,12 @@ export function assignRange(state: EngineState, task: Task, worker: WorkerState)
   }
 }
 
-/** Long tasks with small results are better run side by side: their join is ready sooner. */
+/** Long tasks with small results should run in parallel instead, so that their join is ready sooner. */
 const isCostlyToMove = (task: Task): boolean =>
   isKnown(task) &&
   task.group.prefix.resultTransferUs >= policyLimits.rangeTransferShare * durationUs(task);
 
-/** The task in which the results of this task's range meet; null: it is part of no range. */
+/** Returns the task that combines the results of this task's range, or null if it has no range. */
 export function joinOf(state: EngineState, task: Task): Task | null {
   // Without work stealing, a range would stay with a busy worker while others are idle.
   if (task.dependents === null || !state.settings.workStealing || !isCostlyToMove(task))

@@ -1,6 +1,6 @@
-// Ready tasks that wait in the scheduler, best priority first. Each constraint has a shared queue of root
-// tasks, and a local queue for each worker that tasks are meant for. A queue is one heap per user priority.
-// Removal is lazy: an entry is skipped when its task has left, and a queue that is mostly stale is rebuilt.
+// Priority queues of ready tasks. Each constraint has a shared queue of root tasks, and a local queue for
+// each worker with tasks waiting for it. A queue has one heap per user priority. Removal is lazy: stale
+// entries are skipped, and a mostly stale queue is rebuilt.
 import { heapPop, heapPush, PriorityHeap } from "../engine/collections.js";
 import {
   byPriority,
@@ -15,7 +15,7 @@ import type { EngineState } from "../engine/state.js";
 const isLive = (queue: ReadyQueue, level: Level, task: Task): boolean =>
   task.queue === queue && task.userPriority === level.userPriority;
 
-/** Puts a task into the local queue of a worker, or with null into the shared one. */
+/** Adds a task to a worker's local queue, or to the shared queue if `worker` is null. */
 export function enqueue(state: EngineState, task: Task, worker: WorkerState | null): void {
   const { constraint } = task;
   let queue = worker === null ? constraint.queue : worker.queues.get(constraint);
@@ -54,12 +54,12 @@ export function moveTo(state: EngineState, task: Task, worker: WorkerState): voi
   enqueue(state, task, worker);
 }
 
-/** A task has got another user priority. */
+/** Repositions a queued task after its user priority has changed. */
 export function reorder(task: Task): void {
   if (task.queue !== null) addEntry(task.queue, task);
 }
 
-/** The best task, without taking it. */
+/** Returns the highest-priority task without removing it. */
 export function peek(queue: ReadyQueue): Task | null {
   while (queue.levels.items.length > 0) {
     const level = queue.levels.items[0] as Level;
@@ -74,13 +74,13 @@ export function peek(queue: ReadyQueue): Task | null {
   return null;
 }
 
-/** The tasks of a queue, in no order. One that left and came back may be named twice. */
+/** Yields a queue's tasks in no particular order. A requeued task may appear twice. */
 export function* queuedTasks(queue: ReadyQueue): IterableIterator<Task> {
   for (const level of queue.levels.items)
     for (const task of level.heap.items) if (isLive(queue, level, task)) yield task;
 }
 
-/** The tasks of a queue, the best first. */
+/** Returns a queue's tasks, highest priority first. */
 export const sortedTasks = (queue: ReadyQueue): Task[] =>
   [...new Set(queuedTasks(queue))].sort(byPriority);
 

@@ -1,6 +1,7 @@
-// Work stealing: a worker with an idle thread takes the last tasks that wait for another worker, if they
-// would start sooner with it. It looks when its load has changed, and again at intervals. A task in a local
-// queue moves at once; one in a window stays until its worker agrees. Corresponds to dask's WorkStealing.
+// Work stealing, like Dask's WorkStealing. A worker with an idle thread (the thief) takes tasks from the
+// end of another worker's backlog if they would start sooner. This is checked when its load changes, and
+// periodically. A task in a local queue moves at once, while a task that was already sent stays until its
+// worker agrees.
 import { rotate } from "../engine/collections.js";
 import { hasPinnedInput } from "../engine/failed-transfers.js";
 import {
@@ -31,20 +32,20 @@ import { sendLocal } from "./place.js";
 import { moveTo, peek, sortedTasks } from "./ready-queue.js";
 import { book, copyOfLoad, demandOf, hasRoom } from "./window.js";
 
-/** A local queue, or the tasks that wait in a window. */
+/** A source of tasks to steal: a local queue, or the unstarted tasks in a worker's window. */
 interface Victim {
   readonly worker: WorkerState;
   readonly size: number;
-  /** Those that may move, in the order in which they would run; thieves remove what they take. */
+  /** Returns the movable tasks in execution order. Thieves remove stolen tasks from this array. */
   tasks(thief: WorkerState): Task[];
-  /** The time until one of them would start there. */
+  /** Estimates when a task would start on the victim, with `before` tasks ahead of it. */
   startUs(task: Task, before: number): number;
 }
 
 /** Moves tasks to idle workers; called once at the end of a step. */
 export function steal(turn: Turn): void {
   const { state, nowMs } = turn;
-  // Placement is not done: it goes on in another step at once, with the same workers.
+  // Placement ran out of budget. Continue it in the next step, and keep `changedWorkers` for that.
   if (turn.placementsLeft <= 0) {
     wakeBy(turn, nowMs);
     return;
@@ -61,7 +62,7 @@ export function steal(turn: Turn): void {
   const victims = thieves.length === 0 ? [] : someVictims(state);
   for (const thief of thieves) stealFor(turn, thief, victims, thieves.length);
   for (const thief of thieves) sendLocal(turn, thief);
-  // What was just stolen may stand behind another long task, so the next look comes sooner.
+  // Check again sooner after a steal, because a stolen task may be behind another long task.
   const quietMs = Math.max(nowMs - state.stolenAtMs, policyLimits.latencyMs);
   const nextMs = nowMs + Math.min(quietMs, policyLimits.stealIntervalMs);
   state.nextStealMs = isDue ? nextMs : Math.min(state.nextStealMs, nextMs);
@@ -74,11 +75,11 @@ function stealFor(
   victims: readonly Victim[],
   thieves: number,
 ): void {
-  // Its window, and what it steals.
+  // The thief's current load, to which each stolen task is added.
   const backlog = windowBacklog(thief, copyOfLoad(thief));
   for (const victim of victims) {
     if (victim.worker === thief || victim.worker.lang !== thief.lang) continue;
-    // Where the estimates are wrong, all tasks look worth moving: each worker gets an equal share.
+    // Limit each thief to an equal share, since wrong estimates can make every task look worth moving.
     const share = Math.ceil(victim.size / (thieves + 1));
     for (const task of takeLast(turn.state, victim, backlog, share)) {
       turn.state.stolenAtMs = turn.nowMs;
@@ -89,7 +90,7 @@ function stealFor(
   }
 }
 
-/** Takes the last tasks of a victim that would start sooner behind the thief's backlog, and adds them to it. */
+/** Takes tasks from the end of a victim that would start sooner on the thief, and adds them to `backlog`. */
 function takeLast(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
   const { worker: thief, load } = backlog;
   const tasks = victim.tasks(thief);
@@ -105,17 +106,17 @@ function takeLast(state: EngineState, victim: Victim, backlog: Backlog, most: nu
   return taken.reverse();
 }
 
-/** The time until a task would start behind what a thief has and has stolen; Infinity: it may not go there. */
+/** Estimates when a task would start on the thief. Returns Infinity if it may not move there. */
 function costAtThiefUs(state: EngineState, task: Task, backlog: Backlog): number {
   const { worker: thief, load } = backlog;
-  // Only a thief that has idle what the task needs: estimates for several slots or resources are rough.
+  // Require the task's threads and resources to be free now, since estimates for those waits are rough.
   if (!mayRunOn(state, task, thief) || waitUs(task, backlogOf(thief, task)) > 0) return Infinity;
   if (task.queue !== null) return startUs(state, task, backlog);
   const fits = hasRoom(thief, task.constraint, 1, load);
   return fits ? latencyUs + startUs(state, task, backlog) : Infinity;
 }
 
-/** A sample of the queues and then of the windows. */
+/** Returns a sample of victims: local queues first, then windows. */
 function someVictims(state: EngineState): Victim[] {
   const { sampleSize } = policyLimits;
   const longestFirst = (a: Victim, b: Victim): number => b.size - a.size;
@@ -145,7 +146,7 @@ function queueVictim(state: EngineState, queue: ReadyQueue): Victim {
   };
 }
 
-/** Durations are estimated anew: when the tasks were sent, less may have been known. */
+/** Uses current duration estimates, which may be better than those made at dispatch. */
 function windowVictim(state: EngineState, worker: WorkerState): Victim {
   const before = windowBacklog(worker, new Load());
   const starts = new Map<Task, number>();

@@ -1,6 +1,6 @@
-// The prefetch window: how much work a worker may hold, in time, tasks and bytes. Its threads have one
-// window, and so has each of its resources. Dask counts threads alone, so there a worker of eight threads
-// keeps eight tasks for its one GPU.
+// The prefetch window limits the work that a worker holds, by time, task count and bytes. Its threads share
+// one window, and each resource has its own. Dask counts only threads, so a Dask worker with eight threads
+// holds eight tasks for its single GPU.
 import {
   byPriority,
   type Constraint,
@@ -28,10 +28,10 @@ import { policyLimits } from "./limits.js";
 
 const prefetchUs = policyLimits.prefetchMs * 1000;
 
-/** The most that one task counts in bytes: a thread always has room for a second one. */
+/** The cap on the bytes counted for one task, so that a thread always has room for a second task. */
 export const largestBytes = policyLimits.prefetchBytes / 2;
 
-/** Ten times 0.1 is 1, however the sum was rounded. */
+/** Compares with a tolerance for rounding, so that ten times 0.1 equals 1. */
 export const exceeds = (one: number, other: number): boolean => one > other * (1 + 1e-9);
 
 export const supplyOf = (worker: WorkerState, name: string): number =>
@@ -39,7 +39,7 @@ export const supplyOf = (worker: WorkerState, name: string): number =>
 
 export const slotsOf = (task: Task): number => task.constraint.spec.slots ?? 1;
 
-/** A copy of a worker's load, to try out more tasks on it. */
+/** Copies a worker's load, for simulating additional tasks. */
 export function copyOfLoad({ load }: WorkerState): Load {
   const copy = new Load();
   Object.assign(copy.threads, load.threads);
@@ -48,8 +48,8 @@ export function copyOfLoad({ load }: WorkerState): Load {
 }
 
 /**
- * What a task takes of a window. None takes more than the part of the threads that it runs on, so a
- * worker with an idle thread always has room. One of unknown duration takes all of that part.
+ * Returns a task's demand on a window. It never exceeds the share of the task's own threads, so a worker
+ * with an idle thread always has room. A long task, or one of unknown duration, takes that whole share.
  */
 export function demandOf(state: EngineState, task: Task, worker: WorkerState): Demand {
   const runUs = durationUs(task);
@@ -65,14 +65,14 @@ export function demandOf(state: EngineState, task: Task, worker: WorkerState): D
   };
 }
 
-/** @param sign - 1 adds a task to the load, -1 takes it back */
+/** Adds a task's demand to a load if `sign` is 1, and subtracts it if `sign` is -1. */
 export function book(load: Load, demand: Demand, sign: 1 | -1): void {
   add(load.threads, demand, sign * demand.slots);
   for (const [name, amount] of demand.resources ?? []) {
     const usage = load.resources.get(name) ?? new Usage();
     add(usage, demand, sign * amount);
     usage.tasks += sign;
-    // Begun anew when no task is left, so that rounding never adds up.
+    // Reset an unused resource, so that rounding errors do not accumulate.
     if (usage.tasks === 0) load.resources.delete(name);
     else load.resources.set(name, usage);
   }
@@ -87,15 +87,15 @@ function add(usage: Usage, { workUs, timeUs, bytes, inputBytes }: Demand, amount
 }
 
 /**
- * How full a window is in its fullest dimension; it has room below 1. The last task may exceed it, or one
- * that needs much would never get its turn between those that need little.
+ * Returns how full a window is in its fullest dimension. Below 1, it has room. The last task may overfill
+ * it, because a large task would otherwise be starved by small ones.
  *
- * @param depth - multiplies time and tasks, but not bytes: a worker cannot spill arguments
+ * @param depth - multiplies the limits on time and tasks, but not bytes, since arguments cannot be spilled
  */
 export function fullness(usage: Usage, supply: number, depth: number): number {
   const ofTime = usage.timeUs / prefetchUs / depth;
   const ofTasks = usage.amount / policyLimits.prefetchTasks / depth;
-  // Results that wait to be used hold back the tasks that would make more, not those that use them.
+  // Unconsumed inputs count only against producers (depth 1), so that consumers can still be sent.
   const bytes = usage.bytes + (depth === 1 ? usage.inputBytes : 0);
   return Math.max(ofTime, ofTasks, bytes / policyLimits.prefetchBytes) / supply;
 }
@@ -117,8 +117,8 @@ export function hasRoom(
 }
 
 /**
- * Whether a task of a task goes into a full window, because it would get a thread before the tasks there.
- * Those may wait for a resource that its parent keeps until the task is done.
+ * Checks whether a subtask may enter a full window, because it would get a thread before the tasks there.
+ * This prevents a deadlock when those tasks need a resource that the subtask's parent holds.
  */
 export function passesWindow(worker: WorkerState, task: Task): boolean {
   if (worker.longRunning === 0 || !isSet(task, flag.nested)) return false;
@@ -131,14 +131,14 @@ export function passesWindow(worker: WorkerState, task: Task): boolean {
 }
 
 /**
- * Whether it is too early to refill a window that was full of short tasks. Each message costs a worker as
- * much as several of them, so they are sent in batches, once half are done.
+ * Checks whether it is too early to refill a window of short tasks. A message costs a worker as much as
+ * several such tasks, so they are sent in batches, once half are done.
  */
 export const awaitsRefill = ({ load, nthreads }: WorkerState, depth: number): boolean =>
   load.threads.amount > policyLimits.refillTasks * nthreads &&
   fullness(load.threads, nthreads, depth) > 1 / 2;
 
-/** It has more tasks than can run at once, for want of threads or of a resource. */
+/** Checks whether a worker has more tasks than its threads or resources can run at once. */
 export function isOversubscribed(worker: WorkerState): boolean {
   if (worker.busySlots > worker.nthreads) return true;
   for (const [name, { amount }] of worker.load.resources) {
@@ -147,7 +147,7 @@ export function isOversubscribed(worker: WorkerState): boolean {
   return false;
 }
 
-/** Whether a thread is idle while a task waits far too long for an input, as from a frozen peer. */
+/** Checks whether a thread is idle while an input is long overdue, for example from a frozen peer. */
 export function isStalled(
   state: EngineState,
   worker: WorkerState,

@@ -1,6 +1,6 @@
-// How clients wait for each other: events (a flag by name), semaphores (so many leases by name; a lock is
-// one of one lease), and locks of several names, which are taken and left together. Corresponds to
-// dask's EventExtension, SemaphoreExtension and MultiLockExtension.
+// Synchronization primitives for clients: events (called flags here), semaphores, and multi-locks, which
+// acquire several names together. A lock is a semaphore with one lease. Corresponds to Dask's
+// EventExtension, SemaphoreExtension and MultiLockExtension.
 import { assert, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { hasPredecessor } from "../../engine/recovery.js";
@@ -65,7 +65,7 @@ export function waitForFlag(turn: Turn, asked: Asked<"event_wait">): void {
   else if (!park(turn, asked, flag.waiters)) endWait(turn, asked, false);
 }
 
-/** Nobody waits for it any more, or its time is up. */
+/** Ends an `event_wait` that was cancelled or, if `isLate`, has timed out. */
 export function endWait(turn: Turn, asked: Asked<"event_wait">, isLate: boolean): void {
   const { flags } = turn.state.extensions;
   const name = nameOf(asked.request.name);
@@ -105,7 +105,7 @@ function addSemaphore(turn: Turn, name: WireKey, asked: Waiting): Semaphore | un
   return made;
 }
 
-/** Whoever holds one of an earlier scheduler confirms it in time; until then nobody else may have it. */
+/** After a restart, reserves all free leases until their previous holders have had time to refresh them. */
 function reserveLeases(turn: Turn, semaphore: Semaphore): void {
   if (semaphore.leaseTimeoutMs === null) return;
   if (!isExpired(turn, semaphore, turn.state.settings.startedMs)) {
@@ -117,7 +117,7 @@ function reserveLeases(turn: Turn, semaphore: Semaphore): void {
 const mostLeases = ({ maxLeases }: Semaphore): number =>
   Math.min(maxLeases ?? 0, coreLimits.leases);
 
-/** @returns whether there was one */
+/** Consumes one reserved lease. Returns false if there is none. */
 function takeReserved(semaphore: Semaphore): boolean {
   if (semaphore.reserved === 0) return false;
   semaphore.reserved -= 1;
@@ -132,7 +132,7 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
   const { forgottenLeaseMs } = turn.state.extensions;
   let semaphore = semaphoreNamed(turn, name);
   if (semaphore === undefined && forgottenLeaseMs !== undefined) {
-    // Whoever has registered it does not do that again.
+    // Recreate an evicted lock, because its client will not register it again.
     semaphore = addSemaphore(turn, name, asked);
     if (semaphore === undefined) return;
     semaphore.maxLeases = 1;
@@ -143,7 +143,7 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
   else park(turn, asked, semaphore.waiters);
 }
 
-/** Whoever waits comes first. */
+/** Checks whether a lease can be granted now. Requests that are already waiting take precedence. */
 const hasRoom = (semaphore: Semaphore): boolean =>
   semaphore.waiters.size === 0 && hasLease(semaphore);
 
@@ -187,7 +187,7 @@ function giveUp(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   passOn(turn, semaphore);
 }
 
-/** Free leases go to those who wait. */
+/** Grants free leases to waiting requests. */
 function passOn(turn: Turn, semaphore: Semaphore): void {
   if (takenLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
   while (hasLease(semaphore)) {
@@ -198,8 +198,8 @@ function passOn(turn: Turn, semaphore: Semaphore): void {
 }
 
 /**
- * A lease that expired meanwhile is there again, beside those that were given since. One of an earlier
- * scheduler counts though nobody has registered the name here: its holder does not do that again.
+ * Renews leases. An expired lease is restored, even if that exceeds the limit. A lease from an earlier
+ * scheduler is accepted for an unregistered name, because its holder will not register the name again.
  */
 export function refreshLeases(turn: Turn, asked: Asked<"semaphore_refresh_leases">): void {
   const { name, lease_ids } = asked.request;
@@ -241,14 +241,14 @@ export function leaseCount(turn: Turn, { requestId, request }: Asked<"semaphore_
   reply(turn, requestId, semaphore === undefined ? 0 : takenLeases(semaphore));
 }
 
-/** Nobody waits for it any more, or its time is up. */
+/** Ends a `semaphore_acquire` that was cancelled or, if `isLate`, has timed out. */
 export function endAcquire(turn: Turn, asked: Asked<"semaphore_acquire">, isLate: boolean): void {
   const semaphore = semaphoreNamed(turn, asked.request.name);
   if (semaphore !== undefined) unpark(turn, asked.requestId, semaphore.waiters);
   if (isLate) reply(turn, asked.requestId, false);
 }
 
-/** Gives up leases that nobody has confirmed in time. */
+/** Releases leases that were not refreshed in time. */
 export function expireLeases(turn: Turn): void {
   const { extensions } = turn.state;
   if (extensions.leased.size === 0) return;
@@ -291,7 +291,7 @@ function whyNot(isKnown: boolean, needed: number, offered: number): string | nul
   return needed > 0 && needed <= offered ? null : `${needed} locks are wanted of ${offered}`;
 }
 
-/** Shortest line first; those that are not needed any more are left alone. */
+/** Joins the locks' queues, shortest first, until enough locks are held. Returns true if they are. */
 function standInLine(turn: Turn, id: string, holder: LockHolder, names: Set<Name>): boolean {
   const { locks } = turn.state.extensions;
   const lengthOf = (name: Name): number => locks.get(name)?.length ?? 0;
@@ -317,7 +317,7 @@ export function releaseLocks(
     return;
   }
   if (holder.requestId !== null) {
-    // Given back before it had them all: whoever waits for them gets none.
+    // The locks were released before all were acquired, so the pending acquire fails.
     waiting.delete(holder.requestId);
     reply(turn, holder.requestId, false);
   }
@@ -342,7 +342,7 @@ function moveUp(turn: Turn, id: string): void {
   const { lockHolders, waiting } = turn.state.extensions;
   const holder = lockHolders.get(id);
   assert(holder !== undefined, `${id} stands in line for a lock and is not known`);
-  // Whoever needs only some may become first in further lines.
+  // A holder that needs only some of its locks may reach the front of more queues than that.
   holder.left = Math.max(0, holder.left - 1);
   if (holder.left > 0 || holder.requestId === null) return;
   waiting.delete(holder.requestId);
@@ -350,7 +350,7 @@ function moveUp(turn: Turn, id: string): void {
   holder.requestId = null;
 }
 
-/** Nobody waits for it any more, or its time is up. */
+/** Ends a `multi_lock_acquire` that was cancelled or, if `isLate`, has timed out. */
 export function endAcquireLocks(
   turn: Turn,
   asked: Asked<"multi_lock_acquire">,

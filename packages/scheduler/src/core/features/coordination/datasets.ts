@@ -1,6 +1,6 @@
-// Published datasets: collections by name, with the keys that they need kept alive. A request about
-// them waits for a mark on its client's stream, so that what the client did before is seen before.
-// Corresponds to dask's PublishExtension.
+// Published datasets: named collections whose keys are kept alive, like Dask's PublishExtension. A request
+// that changes them waits for a flush marker on the client's stream, so that earlier messages are handled
+// first.
 import { type ClientId, ownKey, taskKey, wireKey } from "@acme/protocol";
 import { keepFor, releaseFor } from "../../engine/clients.js";
 import type { ClientState } from "../../engine/model.js";
@@ -39,7 +39,7 @@ export function changeDatasets(turn: Turn, asked: Change): void {
   if (park(turn, asked, new Set())) extensions.flushing.set(uid, asked.requestId);
 }
 
-/** The mark has come: all that its client sent before has been seen. */
+/** Handles a flush marker, which shows that the client's earlier messages have been handled. */
 export function flushed(turn: Turn, { id: client }: ClientState, { uid }: { uid: string }): void {
   const { extensions } = turn.state;
   const requestId = extensions.flushing.get(uid);
@@ -88,7 +88,7 @@ function publish(turn: Turn, asked: Asked<"publish_put">): void {
     const needed = (keys[i] ?? []).map((key) => ownKey(taskKey(key)));
     const old = extensions.datasets.get(name);
     extensions.datasets.delete(name);
-    // The new ones first: a key of both is never without anybody who wants it.
+    // Keep the new keys before releasing the old, so that keys in both stay alive.
     for (const key of needed) {
       const task = tasks.get(key);
       if (task !== undefined) keepFor(turn, keeper(name), task);
@@ -134,7 +134,7 @@ export function getDatasets(turn: Turn, { requestId, request }: Asked<"publish_g
   reply(turn, requestId, found);
 }
 
-/** The mark has not come for long; its client may be about to send it as long as it is there. */
+/** Ends the wait for a flush marker. A timeout is extended as long as the client is registered. */
 export function endFlush(turn: Turn, asked: Change, isLate: boolean): void {
   const { client, uid } = asked.request;
   if (isLate && turn.state.clients.has(client as ClientId)) {
@@ -147,7 +147,7 @@ export function endFlush(turn: Turn, asked: Change, isLate: boolean): void {
   if (isLate) refuse(turn, asked.requestId, text, "TimeoutError");
 }
 
-/** A client that is gone sends no marks any more. */
+/** Drops a removed client's flush markers, and fails its requests that wait for one. */
 export function forgetMarks(turn: Turn, { id: client }: ClientState): void {
   const { extensions } = turn.state;
   for (const [uid, from] of extensions.flushed) {

@@ -1,6 +1,5 @@
-// A tree of values that clients share, by paths of keys. Values are stored as they came, so that
-// Python gets back what it gave. Reading is left to the view. Corresponds to set_metadata of dask's
-// scheduler.py.
+// A tree of metadata shared by all clients and addressed by key paths, like Dask's set_metadata. Values are
+// stored as received, so that Python reads back exactly what it wrote.
 import { isAcmeError, taskKey, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import type { Task } from "../../engine/model.js";
@@ -9,28 +8,28 @@ import { coreLimits } from "../../limits.js";
 import { bytesIn } from "../waiting.js";
 
 /**
- * A dictionary by the names of its keys: what Python holds equal (1, 1.0 and True) has one name. The
- * key itself is the one that came first, as in Python.
+ * A dictionary indexed by canonical key names. Keys that are equal in Python (1, 1.0 and True) share an
+ * entry, which keeps the first key used, as Python does.
  */
 export type MetadataLevel = Map<string, MetadataEntry>;
 
 interface MetadataEntry {
   readonly key: unknown;
-  /** A level, or a value that is no dictionary. */
+  /** A nested MetadataLevel, or any value other than a dictionary. */
   value: unknown;
 }
 
-/** What this adds to the state. */
+/** The state that this feature adds. */
 export interface Metadata {
   metadata: MetadataLevel;
-  /** What all of it takes. */
+  /** The estimated size of all metadata. */
   metadataBytes: number;
 }
 
-/** What an entry takes beside its key and value. */
+/** The overhead of an entry, excluding its key and value. */
 const entryBytes = 64;
 
-/** Returns what is wrong with the path or the value, or null. */
+/** Stores a value at a path. Returns an error message, or null on success. */
 export function setMetadata(
   state: Metadata,
   path: readonly WireKey[],
@@ -72,7 +71,7 @@ function entryFor(level: MetadataLevel, key: unknown): MetadataEntry {
   return getOrInsert(level, name, () => ({ key, value: null }));
 }
 
-/** A dictionary given whole is a level like those that paths make. */
+/** Converts nested dictionaries to levels, so that paths can address their entries. */
 function levelsOf(value: unknown): unknown {
   if (!(value instanceof Map)) return value;
   const level: MetadataLevel = new Map();
@@ -80,7 +79,7 @@ function levelsOf(value: unknown): unknown {
   return level;
 }
 
-/** Like the canonical form of a task's key, which has no place for None. */
+/** Returns a key's canonical name. Like `taskKey`, but also supports None. */
 function nameOf(key: unknown): string {
   if (key === null) return "\0-";
   if (!Array.isArray(key)) return taskKey(key);
@@ -98,7 +97,7 @@ function onWire(value: unknown): unknown {
   return new Map(Array.from(level.values(), ({ key, value }) => [key, onWire(value)]));
 }
 
-/** What is kept under the name of a task goes with it. */
+/** Removes the metadata stored under a task's key when the task is forgotten. */
 export function forgetMetadata({ state }: TurnWith<Metadata>, task: Task): void {
   if (state.metadata.size === 0 || task.state !== "forgotten") return;
   const name = nameOf(task.wire);
@@ -108,7 +107,7 @@ export function forgetMetadata({ state }: TurnWith<Metadata>, task: Task): void 
   state.metadataBytes -= entryBytes + bytesIn(entry.key) + bytesOf(entry.value);
 }
 
-/** By how much setting this path grows what is stored. */
+/** Returns the change in stored bytes that setting this path would cause. */
 function addedBytes(state: Metadata, path: readonly WireKey[], value: unknown): number {
   let bytes = bytesOf(value);
   let level: unknown = state.metadata;
@@ -134,7 +133,7 @@ function valueAt(state: Metadata, path: readonly WireKey[]): unknown {
   let value: unknown = state.metadata;
   for (const key of path) {
     if (value instanceof Map) value = (value as MetadataLevel).get(nameOf(key))?.value;
-    // A list is a tuple in Python, which takes places.
+    // As in Python, a number indexes into a tuple.
     else value = Array.isArray(value) && typeof key === "number" ? value.at(key) : undefined;
   }
   return value;

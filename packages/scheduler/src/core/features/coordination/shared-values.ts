@@ -1,6 +1,6 @@
-// Variables and queues: values by name, shared by all clients. A future in one is kept alive in its
-// name, and so is one that was handed out until whoever took it has said so. Corresponds to dask's
-// VariableExtension and QueueExtension.
+// Named variables and queues shared by all clients, like Dask's VariableExtension and QueueExtension. A
+// pseudo-client keeps a stored future alive, and continues to do so after a client reads it until that
+// client confirms receipt.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { handOver, keepFor, releaseFor } from "../../engine/clients.js";
@@ -35,7 +35,7 @@ const variableKeeper = (name: Name): string => `variable-${shown(name)}`;
 
 type Giving = Asked<"variable_set"> | Asked<"queue_put">;
 
-/** Sets a variable, or puts an item; a future may be named before the graph that makes it has come. */
+/** Sets a variable or enqueues an item. For a future whose graph has not arrived, the request waits. */
 export function giveValue(turn: Turn, asked: Giving): void {
   const { key, op } = asked.request;
   const task = key === undefined ? null : turn.state.tasks.get(taskKey(key));
@@ -49,7 +49,7 @@ function refuseKey(turn: Turn, { requestId, request }: Giving): void {
   refuse(turn, requestId, `Task ${key} unknown to scheduler.`, "TimeoutError");
 }
 
-/** Goes on with what had to wait for its task to become known. */
+/** Resumes the requests whose tasks have become known. */
 export function giveAwaited(turn: Turn): void {
   const { extensions, tasks } = turn.state;
   for (const requestId of extensions.awaitingKey) {
@@ -60,7 +60,7 @@ export function giveAwaited(turn: Turn): void {
   }
 }
 
-/** Nobody waits for it any more, or its time is up; false: it does not wait for a task. */
+/** Ends a request's wait for its task, on cancellation or timeout. Returns false if it was not waiting. */
 export function endAwaiting(turn: Turn, asked: Waiting, isLate: boolean): boolean {
   const { awaitingKey } = turn.state.extensions;
   if (!awaitingKey.has(asked.requestId)) return false;
@@ -137,7 +137,7 @@ function giveVariable(
   reply(turn, requestId, { ...record, token });
 }
 
-/** Nobody waits for it any more, or its time is up. */
+/** Ends a `variable_get` that was cancelled or, if `isLate`, has timed out. */
 export function endGet(turn: Turn, asked: Asked<"variable_get">, isLate: boolean): void {
   const name = nameOf(asked.request.name);
   const variable = turn.state.extensions.variables.get(name);
@@ -154,7 +154,7 @@ interface Confirmation {
   token: string;
 }
 
-/** A client has what it took from a variable, and wants it from now on. */
+/** Handles a client's receipt for a future read from a variable. The client now desires the key. */
 export function confirmVariable(turn: Turn, client: ClientState, message: Confirmation): void {
   const key = taskKey(message.key);
   handOver(turn, client, key);
@@ -165,7 +165,7 @@ export function confirmVariable(turn: Turn, client: ClientState, message: Confir
   dropIfUnused(turn, name, variable);
 }
 
-/** A key is released unless it is the value, or somebody who took it did not confirm yet. */
+/** Releases a key, unless it is the variable's value or a reader has yet to confirm it. */
 function retire(turn: Turn, name: Name, variable: Variable, key: TaskKey): void {
   const tokens = variable.handedOut.get(key);
   if (tokens !== undefined && tokens.size > 0) return;
@@ -185,7 +185,7 @@ export function deleteVariable(turn: Turn, wire: WireKey): void {
   dropIfUnused(turn, name, variable);
 }
 
-/** A client that is gone confirms nothing any more. */
+/** Stops waiting for confirmations from a client that has been removed. */
 export function forgetTaker(turn: Turn, { id: client }: ClientState): void {
   for (const [name, variable] of turn.state.extensions.variables) {
     for (const [key, tokens] of variable.handedOut) {
@@ -212,7 +212,7 @@ export function createQueue(turn: Turn, asked: Asked<"queue_create">): void {
   reply(turn, asked.requestId, null);
 }
 
-/** The last of its users takes a queue with it, and with it all that waits there. */
+/** Releases one user of a queue. After the last, deletes the queue and fails its pending requests. */
 export function closeQueue(turn: Turn, wire: WireKey): void {
   const { extensions } = turn.state;
   const name = nameOf(wire);
@@ -262,13 +262,13 @@ function putItem(turn: Turn, asked: Asked<"queue_put">, key: TaskKey | null): vo
 }
 
 function admit(turn: Turn, queue: Queue, asked: Waiting): void {
-  // They were counted when they came.
+  // `putItem` has already counted these items.
   queue.items.push(...asked.taken);
   asked.taken = [];
   reply(turn, asked.requestId, null);
 }
 
-/** Gives items to those who wait for them, and lets in those who waited for room. */
+/** Serves waiting getters, and admits waiting putters as room becomes available. */
 function serve(turn: Turn, queue: Queue): void {
   for (;;) {
     while (queue.maxsize <= 0 || itemCount(queue) < queue.maxsize) {
@@ -285,7 +285,7 @@ function serve(turn: Turn, queue: Queue): void {
   }
 }
 
-/** Whether the getter has all that it asked for. */
+/** Moves items to a getter, and returns whether it now has as many as it requested. */
 function fill(turn: Turn, queue: Queue, getter: Asked<"queue_get">): boolean {
   const { batch } = getter.request;
   const wanted = typeof batch === "number" && batch > 0 ? batch : 1;
@@ -326,7 +326,7 @@ export function getItems(turn: Turn, asked: Asked<"queue_get">): void {
   serve(turn, queue);
 }
 
-/** Nobody waits for it any more, or its time is up: what it has goes back to where it was. */
+/** Ends a cancelled or timed-out `queue_get`, and returns its collected items to the queue. */
 export function endGetItems(turn: Turn, asked: Asked<"queue_get">, isLate: boolean): void {
   const name = nameOf(asked.request.name);
   const queue = turn.state.extensions.queues.get(name);
@@ -346,7 +346,7 @@ export function endPut(turn: Turn, asked: Asked<"queue_put">, isLate: boolean): 
   if (isLate) refuseLate(turn, asked);
 }
 
-/** What a putter brought is no longer there. */
+/** Discards the items of a `queue_put` that did not complete. */
 function forgetPut(turn: Turn, asked: Asked<"queue_put">): void {
   const { extensions } = turn.state;
   for (const { key, bytes } of asked.taken) {
@@ -364,7 +364,7 @@ export function queueSize(turn: Turn, { requestId, request }: Asked<"queue_qsize
   else reply(turn, requestId, itemCount(queue));
 }
 
-/** A client has what it took from a queue, and wants it from now on. */
+/** Handles a client's receipt for a future read from a queue. The client now desires the key. */
 export function confirmItem(
   turn: Turn,
   client: ClientState,
@@ -375,14 +375,14 @@ export function confirmItem(
   unrefer(turn, nameOf(message.name), key);
 }
 
-/** All clients that are left stand for things, not for programs. */
+/** Checks whether only pseudo-clients remain. */
 function isLast({ state }: Turn): boolean {
   if (state.clientOfLink.size > 0) return false;
   for (const client of state.clients.values()) if (!isPseudo(client)) return false;
   return true;
 }
 
-/** Nobody is left who could confirm what was taken: only what still lies in a queue is kept. */
+/** Once the last client has left, releases the futures that were dequeued but never confirmed. */
 export function forgetTaken(turn: Turn): void {
   const { queueRefs, queues, waiting } = turn.state.extensions;
   if (queueRefs.size === 0 || !isLast(turn)) return;
@@ -434,7 +434,7 @@ function takeItem(turn: Turn, queue: Queue): Stored | null {
   return item;
 }
 
-/** Items that were taken and not given to anybody go back to the front. */
+/** Returns undelivered items to the front of the queue. */
 function putBack(turn: Turn, queue: Queue, taken: Stored[]): void {
   if (taken.length === 0) return;
   const { extensions } = turn.state;

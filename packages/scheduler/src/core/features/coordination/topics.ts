@@ -1,5 +1,5 @@
-// Events by topic: workers and clients log them, the scheduler tells of what it did, clients subscribe.
-// Bounded per topic. Corresponds to dask's EventBroker. The messages themselves are forwarded unopened.
+// An event log by topic, like Dask's EventBroker. Workers, clients and the scheduler publish events, which
+// are forwarded unchanged to subscribed clients. The history of each topic is bounded.
 import { Pickled, Serialized, WholeFloat } from "@acme/protocol";
 import type { ClientState } from "../../engine/model.js";
 import { log, refuse, reply, type TurnWith, toClient } from "../../engine/turn.js";
@@ -11,7 +11,7 @@ type Turn = TurnWith<{ topics: TopicEvents }>;
 export class TopicEvents {
   events: Map<string, [number, unknown][]> = new Map();
   subscribers: Map<string, Set<ClientState>> = new Map();
-  /** Events in all topics, and the values in them. */
+  /** The number of stored events. `values` is their total size, as measured by `valuesIn`. */
   kept = 0;
   values = 0;
 }
@@ -26,7 +26,7 @@ export function logEvent(turn: Turn, topics: string | readonly string[], msg: un
       if (store.events.size >= coreLimits.topics) dropOldest(store);
       kept = [];
     } else store.events.delete(topic);
-    // At the end: those that are forgotten are the ones of which nothing was heard for longest.
+    // Reinsert the topic at the end, so that the least recently used topic is evicted first.
     store.events.set(topic, kept);
     if (size < coreLimits.eventValues) keep(store, kept, event, size);
     const message = { op: "event" as const, topic, event };
@@ -62,7 +62,7 @@ function forget(store: TopicEvents, events: readonly [number, unknown][]): void 
   for (const event of events) store.values -= sizeOf(event);
 }
 
-/** Why an event is too large to be remembered; null: it is not. */
+/** Returns an error message if an event is too large to store, and null otherwise. */
 function tooLarge(msg: unknown): string | null {
   const { eventValues } = coreLimits;
   if (valuesIn(msg, eventValues) < eventValues) return null;
@@ -72,7 +72,7 @@ function tooLarge(msg: unknown): string | null {
 const sizeOf = ([, msg]: readonly [number, unknown]): number =>
   valuesIn(msg, coreLimits.eventValues);
 
-/** How many values there are in one; counting ends at a limit. */
+/** Measures an event as its number of values plus its KiB of data. Stops counting at `limit`. */
 function valuesIn(value: unknown, limit: number): number {
   if (typeof value === "string") return 1 + Math.floor(value.length / 1024);
   if (value instanceof Uint8Array) return 1 + Math.floor(value.byteLength / 1024);
@@ -107,7 +107,7 @@ export function unsubscribe(turn: Turn, client: ClientState, topic: string): voi
   if (known.size === 0) subscribers.delete(topic);
 }
 
-/** A client that is gone listens no more. */
+/** Removes the subscriptions of a client that has disconnected. */
 export function unsubscribeAll(turn: Turn, client: ClientState): void {
   for (const topic of [...turn.state.topics.subscribers.keys()]) unsubscribe(turn, client, topic);
 }

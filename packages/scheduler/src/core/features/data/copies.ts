@@ -1,7 +1,7 @@
-// Values that are copied between workers by rpc, and dropped where they are too many. replicate makes
-// copies until so many workers hold each value: a tree, in which every copy is a source of the next ones.
-// rebalance moves values so that workers hold about the same, those as far from the mean as any first. When
-// all calls of a step are answered, the job takes its next one. dask's own algorithms and thresholds.
+// Implements `replicate` and `rebalance`, with Dask's algorithms and thresholds. `replicate` copies each
+// value in a tree, where every copy is a source for the next round. `rebalance` evens out memory use,
+// starting with the workers farthest from the mean. Both work in rounds of RPCs, and start a round when the
+// previous one is answered.
 
 import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
 import { addTo, orElse } from "@acme/runtime/values";
@@ -31,7 +31,7 @@ type Turn = TurnWith<Parking>;
 
 const timeoutMs = coreLimits.copyTimeoutMs;
 
-/** Parks a job; its first step is the caller's. */
+/** Parks a request for a copy job, or returns null if it is rejected. The caller starts the job. */
 function parkCopies(turn: Turn, requestId: number, job: ParkedCopies["job"]): ParkedCopies | null {
   if (!mayPark(turn, requestId)) return null;
   const deadlineMs = turn.nowMs + coreLimits.timeoutMaxMs;
@@ -40,7 +40,7 @@ function parkCopies(turn: Turn, requestId: number, job: ParkedCopies["job"]): Pa
   return parked;
 }
 
-/** Asks a worker to fetch values from whoever holds them. */
+/** Asks a worker to fetch values from the workers that hold them. */
 function callForCopies(
   turn: Turn,
   parked: ParkedCopies,
@@ -60,7 +60,7 @@ function callForCopies(
   parked.calls.set(callId, { type: "copy", worker: to.address, keys });
 }
 
-/** Has a worker drop copies. They are forgotten here first, so that nobody counts on them. */
+/** Asks a worker to drop replicas. They are unregistered first, so that no task relies on them. */
 function callToDrop(
   turn: Turn,
   parked: ParkedCopies,
@@ -77,7 +77,7 @@ function callToDrop(
   parked.calls.set(callId, { type: "drop", worker: from.address, keys });
 }
 
-/** Takes a worker's answer in; returns the keys that it could not fetch. */
+/** Registers the replicas that a worker fetched, and returns the keys that it could not fetch. */
 function copied(turn: Turn, what: CopyCall, answer: CallAnswer): Set<string> {
   if (what.type === "drop") return new Set();
   const failed = failedOf(what, answer);
@@ -106,7 +106,7 @@ function failedOf(what: CopyCall, answer: CallAnswer): Set<string> {
   return failed;
 }
 
-/** A worker may name anything; what is no key cannot be one that it was asked for. */
+/** Converts a key from a worker's unvalidated reply. Returns null if it is not a valid key. */
 function keyOf(value: unknown): string | null {
   return orElse(() => taskKey(value as WireKey), null);
 }
@@ -118,7 +118,7 @@ function fieldOf(reply: unknown, name: string): unknown {
     : undefined;
 }
 
-/** The tasks of these keys; null if nobody holds some of them, which the request is told. */
+/** Returns the tasks for these keys. If any is not in memory, replies "partial-fail" and returns null. */
 function heldTasks(turn: Turn, requestId: RequestId, keys: readonly WireKey[]): Task[] | null {
   const tasks = new Set<Task>();
   const missing: WireKey[] = [];
@@ -184,7 +184,7 @@ function dropSurplus(
   for (const [worker, surplus] of dropping) callToDrop(turn, parked, worker, surplus);
 }
 
-/** Asks for what is missing still; answers when nothing is. */
+/** Requests the next round of copies, or replies if none are missing or no rounds are left. */
 function nextRound(turn: Turn, parked: ParkedCopies, job: ReplicateJob): void {
   const { state } = turn;
   const asks = new Map<WorkerState, Task[]>();
@@ -220,7 +220,7 @@ const tooOften = (keys: ReadonlySet<TaskKey>): string =>
   `${keys.size} values could not be copied as often as wanted: their holders or the workers that ` +
   "were to take them did not answer. See their logs, and try again.";
 
-/** A copy did not arrive: a worker of another language may have no form for the value. */
+/** Records a failed copy. A worker of another language may be unable to represent the value. */
 function notCopied(turn: Turn, job: ReplicateJob, key: TaskKey, address: string): void {
   const task = turn.state.tasks.get(key);
   const worker = turn.state.workers.get(address as WorkerAddress);
@@ -242,7 +242,7 @@ function eligible(state: EngineState, job: ReplicateJob, task: Task): WorkerStat
   });
 }
 
-/** So many of them, by chance, but the better ones first. */
+/** Picks `count` items at random, preferring those that satisfy `isBetter`. */
 function sample<T>(
   state: EngineState,
   items: readonly T[],
@@ -258,7 +258,7 @@ function sample<T>(
   return chosen;
 }
 
-/** A worker answered a call of a job that copies. */
+/** Handles a worker's reply in a replicate or rebalance job. */
 export function copyAnswered(
   turn: Turn,
   parked: ParkedCopies,
@@ -312,7 +312,7 @@ export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance):
   for (const [to, tasks] of perRecipient) callForCopies(turn, parked, to, tasks);
 }
 
-/** Values of Python and ours lie on workers of their own. */
+/** Plans the moves, separately for acme workers and Python workers. */
 function planned(
   state: EngineState,
   workers: readonly string[] | undefined,
@@ -323,7 +323,7 @@ function planned(
   return kinds.flatMap((kind) => (kind.length === 0 ? [] : planMoves(kind, only)));
 }
 
-/** All of its calls are answered: what has arrived is dropped where it was, then it is done. */
+/** Advances a rebalance after a round: first drops the originals of copied values, then replies. */
 function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): void {
   const { state } = turn;
   if (!job.isDropping) {
@@ -345,9 +345,9 @@ function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): v
 
 interface Side {
   worker: WorkerState;
-  /** Bytes to the mean. */
+  /** The worker's distance from the mean memory use. */
   leftBytes: number;
-  /** Bytes until it is near enough. */
+  /** The bytes to move before the worker is close enough to the mean. */
   leastBytes: number;
 }
 
@@ -356,13 +356,15 @@ interface Sender extends Side {
 }
 
 /**
- * @param only - the tasks that may move; null: any
- * @param workers - all that send or receive, not empty
+ * Plans moves from workers above the mean memory use to workers below it.
+ *
+ * @param workers - the possible senders and recipients; must not be empty
+ * @param only - the tasks that may move, or null for all
  */
 function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | null): Move[] {
   const { senders, recipients } = sidesOf(workers);
   const moves: Move[] = [];
-  // The farthest from the mean is on top.
+  // Both heaps yield the worker farthest from the mean first.
   while (senders.items.length > 0 && recipients.items.length > 0) {
     const sender = heapPop(senders);
     const move = nextMove(sender, recipients, only);
@@ -376,7 +378,7 @@ function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | nu
   return moves;
 }
 
-/** The next of a sender's values that anybody can take; null: none of the rest. */
+/** Returns a move for the sender's next value that some recipient can take, or null if none is left. */
 function nextMove(
   sender: Sender,
   recipients: PriorityHeap<Side>,
@@ -384,7 +386,7 @@ function nextMove(
 ): Move | null {
   for (let next = sender.tasks.next(); !next.done; next = sender.tasks.next()) {
     const task = next.value;
-    // Moved, it would make the sender one that receives.
+    // Skip a value whose removal would put the sender below the mean.
     if (only?.has(task) === false || movedBytes(task) > sender.leftBytes) continue;
     const to = takeRecipient(recipients, task);
     if (to !== null) return { task, from: sender.worker, to };

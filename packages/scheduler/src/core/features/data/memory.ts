@@ -1,6 +1,6 @@
-// How much memory workers hold, as dask reckons it: what they manage, and of the rest the least of the last
-// half minute; samples of it for clients; and copies that nobody needs any more, which are dropped on a
-// clock. Corresponds to MemoryState, MemorySamplerExtension and the policy ReduceReplicas of dask.
+// Tracks worker memory as Dask does: managed bytes, plus the minimum of unmanaged bytes over the last 30
+// seconds. Also samples memory for clients, and periodically drops unneeded replicas. Corresponds to Dask's
+// MemoryState, MemorySamplerExtension and ReduceReplicas.
 
 import { type ClientId, clientId } from "@acme/protocol";
 import { addTo, getOrInsert } from "@acme/runtime/values";
@@ -22,7 +22,7 @@ import { coreLimits } from "../../limits.js";
 
 type Turn = TurnWith<{ samplings: Samplings; memoryManager: MemoryManager }>;
 
-/** What a peer says of itself may be anything. */
+/** Reads a byte count from a worker's unvalidated metrics. Invalid values count as 0. */
 function bytesIn(map: unknown, name: string): number {
   const value = map instanceof Map ? (map.get(name) as unknown) : 0;
   return typeof value === "number" && value > 0 && Number.isFinite(value) ? value : 0;
@@ -31,7 +31,7 @@ function bytesIn(map: unknown, name: string): number {
 const spilledFromMemory = (worker: WorkerState): number =>
   bytesIn(worker.metrics.get("spilled_bytes"), "memory");
 
-/** Remembers what the metrics of a heartbeat say. */
+/** Records a worker's unmanaged memory at a heartbeat. */
 export function noteMemory({ nowMs }: Turn, worker: WorkerState): void {
   const process = bytesIn(worker.metrics, "memory");
   const bytes = Math.max(0, process - worker.heldBytes + spilledFromMemory(worker));
@@ -47,7 +47,7 @@ export function noteMemory({ nowMs }: Turn, worker: WorkerState): void {
 /** dask's `optimistic` measure. */
 export const lastingBytes = (worker: WorkerState): number => processMemory(worker).optimistic;
 
-/** Bytes under dask's names, of no worker. */
+/** Dask's memory measures, all zero. */
 const noMemory = Object.freeze({
   process: 0,
   managed: 0,
@@ -59,7 +59,7 @@ const noMemory = Object.freeze({
   managed_total: 0,
 });
 
-/** Bytes under dask's names. */
+/** Returns Dask's memory measures for a worker, in bytes. */
 export function processMemory(worker: WorkerState): {
   -readonly [K in keyof typeof noMemory]: number;
 } {
@@ -105,7 +105,7 @@ interface Sampling {
 }
 
 export class Samplings {
-  /** By the name by which they are ended. */
+  /** The active samplers, by name. */
   open: Map<string, Sampling> = new Map();
   begun = 0;
   nextMs = Number.POSITIVE_INFINITY;
@@ -125,7 +125,7 @@ export function beginSampling(turn: Turn, requestId: RequestId, request: Start):
   samplings.open.set(name, {
     client: clientId(request.client),
     measure,
-    // What a peer says may be no number at all.
+    // The interval comes from a peer, so guard against NaN and extreme values.
     everyMs: Math.min(Math.max(interval * 1_000 || 0, memorySampleMinMs), timeoutMaxMs),
     nextMs: turn.nowMs,
     samples: [],
@@ -169,7 +169,7 @@ export function sampleMemory(turn: Turn): void {
   wakeBy(turn, samplings.nextMs);
 }
 
-/** Drops copies that nobody needs. */
+/** The state of the Active Memory Manager, which drops unneeded replicas. */
 export interface MemoryManager {
   isRunning: boolean;
   nextMs: number;
@@ -177,7 +177,7 @@ export interface MemoryManager {
 
 type Manage = Extract<CoreRequest, { op: "amm_handler" }>;
 
-/** What client.amm says and asks. */
+/** Handles the requests of Dask's `client.amm`. */
 export function manageMemory(turn: Turn, requestId: RequestId, { method }: Manage): void {
   const { memoryManager } = turn.state;
   if (method === "run_once") reduceReplicas(turn);
@@ -185,7 +185,7 @@ export function manageMemory(turn: Turn, requestId: RequestId, { method }: Manag
   reply(turn, requestId, method === "running" ? memoryManager.isRunning : null);
 }
 
-/** Looks now and then, as long as there are copies. */
+/** Runs the memory manager periodically while there are replicated tasks. */
 export function tendReplicas(turn: Turn): void {
   const { memoryManager, replicated } = turn.state;
   if (!memoryManager.isRunning || replicated.size === 0) {
@@ -226,7 +226,7 @@ function reduceReplicas(turn: Turn): void {
   }
 }
 
-/** One for each dependent that has no worker yet, and for each worker that runs some. */
+/** Counts the replicas needed: one per unassigned dependent, and one per worker running dependents. */
 function copiesInUse(task: Task): number {
   if (task.waiters <= 1 || task.waiters >= coreLimits.waitersCounted) return task.waiters;
   const users = new Set<object>();
@@ -236,7 +236,7 @@ function copiesInUse(task: Task): number {
   return users.size;
 }
 
-/** Who may drop its copy: translations and leaving workers first, then the one with the fullest memory. */
+/** Chooses a replica to drop: converted copies first, then non-running workers, then the fullest. */
 function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
   if (sizeOf(task.whoHas) < 2 || isSet(task, flag.actor)) return null;
   const busy = new Set<WorkerState>();
@@ -259,7 +259,7 @@ function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerStat
     if (originals === 1 && isOriginal(task, holder)) continue;
     if (best === null || isBetter(task, holder, best, memory)) best = holder;
   }
-  // The others leave or are paused: this is the copy that stays.
+  // If all other holders are leaving or paused, keep this copy.
   const isOnlyGoodOne = candidates === 1 && busyHolders > 0 && runningBusy === 0;
   return best !== null && isOnlyGoodOne && isRunning(best) ? null : best;
 }

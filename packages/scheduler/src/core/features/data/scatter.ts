@@ -1,6 +1,5 @@
-// Data that no task made: scattered through the scheduler, or announced by a client that put it on
-// workers itself. The core picks the workers; the bytes stay in the shell. What has arrived and is not
-// used is freed.
+// Handles scattered data, which a client sends through the scheduler or uploads directly to workers. The
+// core chooses the workers, while the bytes stay in the shell. Copies from a failed scatter are freed.
 
 import {
   type ClientId,
@@ -30,11 +29,11 @@ import {
   renew,
 } from "../python/overtaking.js";
 
-/** What scatters add to the state. */
+/** The state that this feature adds. */
 export interface Scattering {
   transfers: Map<number, RequestId>;
   nextTransfer: number;
-  /** Whose turn it is to get a value. */
+  /** The round-robin counter that selects the next worker. */
   scatterNext: number;
 }
 
@@ -65,7 +64,7 @@ export function scatter(turn: Turn, event: Requested): void {
   beginScatter(turn, parked);
 }
 
-/** Sends the values off, once it may; without an eligible worker it is tried again when one comes. */
+/** Starts a scatter's transfers once it is due. Without an eligible worker, it is retried later. */
 export function beginScatter(turn: Turn, parked: ParkedScatter): void {
   if (parked.transfers.size > 0) return;
   if (parked.beginsMs > turn.nowMs) {
@@ -86,7 +85,7 @@ export function beginScatter(turn: Turn, parked: ParkedScatter): void {
   if (parked.transfers.size === 0) finish(turn, parked);
 }
 
-/** Who gets the next value. */
+/** Chooses the workers for the next value, round-robin. */
 function takeTurns(
   state: Scattering,
   workers: readonly WorkerState[],
@@ -105,7 +104,7 @@ function copiesOf(broadcast: boolean | number, workers: number): number {
   return Math.max(1, Math.min(workers, broadcast === false ? 1 : broadcast));
 }
 
-// Values of our clients only our workers can read, pickles only Python's.
+// Only acme workers can read values from acme clients, and only Python workers can read pickles.
 function eligible(
   state: EngineState,
   { client, workers, failed }: Pick<ParkedScatter, "client" | "workers" | "failed">,
@@ -169,13 +168,13 @@ function finish(turn: Turn, parked: ParkedScatter): void {
   answerRenewed(turn, parked.requestId, [...parked.sizes.keys()].map(wireKey), parked.renewal);
 }
 
-// What Python says of it on dask's scheduler: a program that is right there is right here.
+// The error that Dask's scheduler raises for an empty scatter, reproduced for compatibility.
 const nothingToUnpack = "not enough values to unpack (expected 2, got 0)";
 
 const lost = (key: TaskKey): string =>
   `scattered data ${String(wireKey(key))} was lost with its worker: scatter it again`;
 
-/** Nobody is left who wants the data: the workers drop it. */
+/** Fails a scatter whose client has disconnected, and frees its data on the workers. */
 function abandon(turn: Turn, parked: ParkedScatter): void {
   for (const [key, addresses] of parked.arrived) {
     for (const address of addresses) {
@@ -196,7 +195,7 @@ function keepData(turn: Turn, client: ClientState | null, key: TaskKey, at: Plac
   const state = turn.state;
   const known = state.tasks.get(key);
   if (known !== undefined && known.state !== "memory") {
-    // A task of that name is being computed: its own result is the one that counts.
+    // A task with this key is being computed, and its result takes precedence.
     for (const worker of at.holders) freeKey(turn, worker, key);
     if (client !== null) desire(client, known);
     return;
@@ -211,7 +210,7 @@ function keepData(turn: Turn, client: ClientState | null, key: TaskKey, at: Plac
 
 type PlaceData = Extract<CoreRequest, { op: "place_data" }>;
 
-/** A client will put the data on workers itself: says on which, and counts on it. */
+/** Chooses the workers for a client's direct upload, and registers the data there in advance. */
 export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAddress[]> {
   const who_has = new Map<WireKey, WorkerAddress[]>();
   const client = turn.state.clients.get(request.client as ClientId);
@@ -233,7 +232,7 @@ export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAd
   return who_has;
 }
 
-/** Within one process bytes would be shared with the client, who may write to them. */
+/** An in-process worker would share the uploaded bytes with the client, which may modify them. */
 const isOnNetwork = ({ address }: WorkerState): boolean => !address.startsWith("inproc:");
 
 interface Announcement {
@@ -241,7 +240,7 @@ interface Announcement {
   nbytes: ReadonlyMap<WireKey, number>;
 }
 
-/** dask's update_data: the data lies on workers already. What nobody holds is ignored. */
+/** Registers data that is already on workers (Dask's update_data). Ignores keys without a known holder. */
 export function announceData(turn: Turn, client: ClientState | null, data: Announcement): void {
   stimulate(turn, "update-data");
   const sizes = new Map<TaskKey, number>();
@@ -259,7 +258,7 @@ function noteArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddress)
   else if (!holders.includes(worker)) holders.push(worker);
 }
 
-/** True, and noted, if the key a worker announces belongs to a scatter that is under way. */
+/** Records a key's arrival on a worker and returns true, if the key belongs to a scatter in progress. */
 export function isScattering({ state }: Turn, key: TaskKey, worker: WorkerState): boolean {
   for (const parked of state.parked.values()) {
     if (parked.kind !== "scatter" || !parked.sizes.has(key)) continue;
@@ -269,7 +268,7 @@ export function isScattering({ state }: Turn, key: TaskKey, worker: WorkerState)
   return false;
 }
 
-/** A scatter ends without success: the copies made so far belong to nobody. */
+/** Frees the copies made by a scatter that has failed. */
 export function freeArrivals(turn: Turn, parked: ParkedScatter): void {
   if (parked.renewal !== undefined) endRenewal(parked.renewal);
   for (const [key, holders] of parked.arrived) {

@@ -1,5 +1,6 @@
-// What programs tell of their maps and jobs, in events under two topics: the latest of each, for pages.
-// Anybody may log anything, so each field is looked at, and what is none of ours is ignored.
+// Keeps the latest status of maps and batch jobs for the dashboard. Clients report them as events under the
+// topics "acme-map" and "acme-jobs". Any peer can log to these, so each field is validated and malformed
+// events are ignored.
 import { keySplit, plainNumber, taskKey } from "@acme/protocol";
 import type { FailedCall, JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import type { WorkerState } from "../../engine/model.js";
@@ -11,16 +12,16 @@ import { countEnded, type Outcomes } from "./outcomes.js";
 interface KnownMap {
   readonly status: MapStatus;
   readonly heardMs: number;
-  /** All that it has told of, by their numbers. */
+  /** The reported failures, by call number. */
   readonly failures: Map<number, FailedCall>;
-  /** Its calls that have been running longest; `map` is the id in the keys of its tasks. */
+  /** The longest-running calls. `map` is the map id used in task keys. */
   readonly longest: readonly { map: string | null; index: number | null; inputs: string | null }[];
 }
 
 export class Activities {
-  /** By id; who was heard of last stands last. */
+  /** Maps by id, least recently updated first. */
   maps: Map<string, KnownMap> = new Map();
-  /** By cluster. */
+  /** Jobs by cluster name. */
   jobs: Map<string, readonly JobStatus[]> = new Map();
 }
 
@@ -80,10 +81,10 @@ function noteMap({ state, nowMs }: Turn, said: Said): void {
   }
 }
 
-/** The name under which its tasks are known. */
+/** Returns the task prefix of a map. */
 const functionOf = ({ name }: Pick<MapStatus, "name">): string => keySplit(taskKey(name));
 
-/** By function, the calls that running maps have yet to make. A program that is silent may have been killed. */
+/** Counts the remaining calls of running maps, by function. Skips silent maps, which may have been killed. */
 export function openCalls({ maps }: Activities, nowMs: number): Map<string, number> {
   const open = new Map<string, number>();
   for (const { status, heardMs } of maps.values()) {
@@ -95,7 +96,7 @@ export function openCalls({ maps }: Activities, nowMs: number): Map<string, numb
   return open;
 }
 
-/** Null: its program has not told them. */
+/** Returns a call's inputs as text, or null if its client has not reported them. */
 export function inputsOfCall(
   { maps }: Activities,
   map: string | undefined,
@@ -154,7 +155,7 @@ function kindIn(said: Said): MapStatus["kinds"] {
   return kind === null ? [] : [{ kind, count: numberIn(said, "count") ?? 0 }];
 }
 
-/** So many entries of a list at most, as far as they have fields. */
+/** Reads up to `most` entries of a list field, skipping entries that are not maps. */
 function listIn(said: Said, name: string, most: number): Said[] {
   const list = said.get(name);
   return Array.isArray(list) ? list.slice(0, most).filter((one) => one instanceof Map) : [];
@@ -174,20 +175,20 @@ function jobIn(cluster: string, said: unknown): JobStatus | null {
   };
 }
 
-/** Numbers may come as text, as ids of jobs do. */
+/** Reads a text field. Numbers, such as job ids, are converted to text. */
 function textIn(map: Said, name: string, length: number = coreLimits.failureText): string | null {
   const value = plainNumber(map.get(name));
   if (typeof value === "number") return String(value);
   return typeof value === "string" ? shortened(value, length) : null;
 }
 
-/** What a peer says of itself may be anything. */
+/** Reads a finite number from a peer's unvalidated map, or returns null. */
 export function numberIn(map: unknown, name: string): number | null {
   const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
   return typeof value === "number" && Number.isFinite(value) ? value : null;
 }
 
-/** The real memory of a worker with its child processes; null as long as it has not said. */
+/** Returns the resident memory of a worker and its child processes, or null if not yet reported. */
 export function usedBytesOf({ metrics }: Pick<WorkerState, "metrics">): number | null {
   const own = numberIn(metrics, "memory");
   return own === null ? null : own + (numberIn(metrics, "children_memory") ?? 0);

@@ -1,5 +1,5 @@
-// One task or one worker in full, for people who ask about it: what became of it, why it is as it is, and
-// what it has to do with others. Reads only; whatever may be long is cut, or made in steps by who asks.
+// Builds the dashboard's detail view of a task or worker: its history, the reason for its state, and
+// related tasks. Long lists are truncated or computed incrementally.
 
 import { keySplit, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type {
@@ -25,7 +25,7 @@ import { workerStatus } from "./status.js";
 
 type State = EngineState & { readonly failures: FailureRecord; readonly histories: Histories };
 
-/** The key that somebody reads on a page: text, or a tuple as Python writes it. */
+/** Parses a key as the dashboard displays it: a string, or a tuple in Python syntax. */
 export function keyNamed(state: EngineState, text: string): TaskKey {
   const key = taskKey(text);
   if (state.tasks.get(key) !== undefined || !text.startsWith("(")) return key;
@@ -85,7 +85,7 @@ function related(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks 
   };
 }
 
-/** All but its log, which only the worker has. */
+/** Builds a worker's details, except for the log, which must be requested from the worker. */
 export function* workerDetails(
   state: State,
   worker: WorkerState,
@@ -100,7 +100,7 @@ export function* workerDetails(
   };
 }
 
-/** There may be a million results: whoever asks may pause between some. */
+/** Sums a worker's results by function. Yields regularly, because there may be a million. */
 function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds"]> {
   const sums = new Map<string, { function: string; count: number; bytes: number }>();
   let seen = 0;
@@ -114,7 +114,7 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
   return [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, coreLimits.detailTasks);
 }
 
-/** Null: it is not. */
+/** Explains why a worker is idle, or returns null if it is busy. */
 function whyIdle(state: EngineState, worker: WorkerState): string | null {
   const busy = worker.processing.size - worker.longRunning;
   if (busy > 0) return whyIdleThough(worker, busy);
@@ -140,7 +140,7 @@ function whyIdle(state: EngineState, worker: WorkerState): string | null {
   return state.clients.size === 0 ? "No client is connected." : "All submitted tasks are finished.";
 }
 
-/** It has been given tasks, and runs none of them. */
+/** Explains why a worker with assigned tasks runs none, if that is because it is fetching inputs. */
 function whyIdleThough({ metrics }: WorkerState, tasks: number): string | null {
   const fetches = numberIn(metrics.get("transfer"), "incoming_count") ?? 0;
   const executing = numberIn(metrics.get("task_counts"), "executing");

@@ -1,6 +1,6 @@
-// The state in words that people can read: why a task is not running, or all of it for a file, with names
-// and fields as dask's cluster dumps have them. What may be long is made as it is written, so that each task
-// is as it was then. Reads only, and no program may depend on these words.
+// Describes the state for people: explains why a task is not running, and builds state dumps in the format
+// of Dask's cluster dumps. Long parts of a dump are generated during encoding, so it is not an atomic
+// snapshot. Programs must not depend on the wording.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
 import { each, sizeOf } from "../../engine/collections.js";
 import { flag, isSet, type Task, type WorkerState } from "../../engine/model.js";
@@ -14,7 +14,7 @@ import { processMemory } from "../data/memory.js";
 import { shown } from "../waiting.js";
 import { identity, keysIn, type Whereabouts, workerIdentity } from "./status.js";
 
-/** A sentence or two about a key, for people. */
+/** Explains a task's state in a sentence or two. */
 export function explain(state: EngineState, key: TaskKey): string {
   const task = state.tasks.get(key);
   if (task === undefined) {
@@ -62,7 +62,7 @@ function explainWaiting(state: EngineState, task: Task): string {
   return `Waiting for ${task.waitingOn} input(s): ${missing.join(", ")}${others}. ${next}`;
 }
 
-/** There are workers, and none that may run it. */
+/** Checks whether workers exist, but none may run this ready task. */
 function isUnserved(state: EngineState, task: Task): boolean {
   if (task.state !== "queued" && task.state !== "no-worker") return false;
   return state.workers.size > 0 && validWorkers(state, task.constraint).size === 0;
@@ -145,7 +145,7 @@ function explainErred(task: Task): string {
 
 type State = EngineState & { topics: TopicEvents };
 
-/** Files that people read have text alone for names: a key of another kind becomes text. */
+/** Converts all map keys to strings, as human-readable dump files require. */
 function named(value: unknown, depth = 0): unknown {
   if (!(value instanceof Map) || depth > coreLimits.dumpDepth) return value;
   return new Map(
@@ -185,7 +185,7 @@ function byName<T>(items: Iterable<T>, entry: (item: T) => [string, unknown]) {
   return new Map(Array.from(items, entry));
 }
 
-/** dask writes keys as text where a dictionary has them. */
+/** Formats a key as Dask does for the dictionary keys of a dump. */
 function show(key: WireKey): string {
   if (typeof key === "string") return key;
   if (key instanceof Uint8Array) return Array.from(key).join(" ");

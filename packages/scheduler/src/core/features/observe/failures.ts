@@ -1,5 +1,5 @@
-// The latest failures, with what their workers said of them: also of tasks that nobody wants any more, so
-// that people find out the next morning. Tasks that fail with another are not counted. Decides nothing.
+// Keeps the most recent task failures for the dashboard, even after the tasks are released, so that users
+// can inspect them later. Tasks that only inherit a dependency's error are omitted.
 import { ownKey, type TaskKey } from "@acme/protocol";
 import type { Failure } from "@acme/protocol/dashboard";
 import type { Task } from "../../engine/model.js";
@@ -9,7 +9,7 @@ import { shown } from "../waiting.js";
 import { isUsersTask } from "./outcomes.js";
 
 export class FailureRecord {
-  /** Ever; the tasks of maps are kept, and not counted. */
+  /** All failures since the start. Map tasks are listed in `latest`, but not counted here. */
   count = 0;
   /** Oldest first. */
   latest: Failure[] = [];
@@ -17,7 +17,7 @@ export class FailureRecord {
 
 type Turn = TurnWith<{ failures: FailureRecord }>;
 
-/** A task has moved, and it has perhaps failed. */
+/** Records a task's error if the task has just failed. */
 export function recordFailure({ state, nowMs }: Turn, task: Task): void {
   if (task.state !== "erred") return;
   const { rare } = task;
@@ -38,7 +38,7 @@ export function recordFailure({ state, nowMs }: Turn, task: Task): void {
   failures.latest.splice(0, failures.latest.length - failuresKept);
 }
 
-/** Its beginning and its end, in memory of its own: what was read with it would be kept else. */
+/** Truncates text in the middle. Returns a copy, so that the original message is not retained. */
 export function shortened(text: string, length: number): string {
   const half = Math.floor(length / 2);
   const short = text.length <= length ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;

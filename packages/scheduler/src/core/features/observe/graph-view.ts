@@ -1,5 +1,6 @@
-// How tasks depend on each other, for a drawing: task by task while there are few, else function by function.
-// Made in steps, since there may be a million tasks; of a function with many of them only some are looked at.
+// Builds the dashboard's dependency graph, with a node per task for small graphs and per function
+// otherwise. There may be a million tasks, so the graph is built incrementally, and large functions are
+// sampled.
 import { isInternalKey } from "@acme/protocol";
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import { each } from "../../engine/collections.js";
@@ -8,12 +9,12 @@ import { byName, type EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import { shown } from "../waiting.js";
 
-/** Whoever asks may pause wherever it yields. */
+/** Builds the graph view. The caller may pause at each yield. */
 export function graphView(state: EngineState): Generator<undefined, GraphView> {
   return state.tasks.size <= coreLimits.graphTasks ? taskGraph(state) : functionGraph(state);
 }
 
-/** Few enough to be made at once. */
+/** Never yields, because the graph is small. */
 function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
   const users = [...tasks.values()].filter(({ key }) => !isInternalKey(key));
   const places = new Map(users.map((task, place) => [task, place]));
@@ -64,7 +65,7 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
   return { of: "functions", nodes, edges, looked, total: state.tasks.size };
 }
 
-/** Places of the functions that made its inputs; of very many inputs, of the first. */
+/** Returns the node indices of the functions that produce a task's first `graphInputs` inputs. */
 function neededBy(task: Task, places: ReadonlyMap<TaskPrefix, number>): Set<number> {
   const found = new Set<number>();
   let left: number = coreLimits.graphInputs;

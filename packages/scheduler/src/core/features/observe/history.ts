@@ -1,6 +1,5 @@
-// Numbers over time, of the cluster and of each worker: samples taken when heartbeats come, always as many
-// at most. When there is no more room, two become one, so that a long life is remembered whole. Decides
-// nothing, and has no clock.
+// Time series of cluster and worker metrics, sampled at heartbeats. Each has a fixed capacity. When it is
+// full, pairs of samples are merged, so that it always covers the whole lifetime.
 import type { History } from "@acme/protocol/dashboard";
 import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
@@ -9,7 +8,7 @@ import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { numberIn, usedBytesOf } from "./activities.js";
 
-/** Samples of a few numbers, a column for each. */
+/** A time series with one column per metric. */
 export class Samples<Name extends string> {
   everyMs: number = coreLimits.historyEveryMs;
   length = 0;
@@ -23,7 +22,7 @@ export class Samples<Name extends string> {
     this.#columns = names.map(() => new Float64Array(capacity));
   }
 
-  /** When the last one was taken; −Infinity: there is none. */
+  /** The time of the latest sample, or −Infinity if there is none. */
   get lastMs(): number {
     return this.length === 0 ? Number.NEGATIVE_INFINITY : (this.#atMs[this.length - 1] as number);
   }
@@ -41,7 +40,7 @@ export class Samples<Name extends string> {
     this.length += 1;
   }
 
-  /** Two become their average, at the time of the second. */
+  /** Replaces each pair of samples with their average, at the time of the second. */
   #halve(): void {
     this.everyMs *= 2;
     this.length = Math.floor(this.length / 2);
@@ -53,7 +52,7 @@ export class Samples<Name extends string> {
     }
   }
 
-  /** Those after a time. */
+  /** Returns the samples taken after a time. */
   since(afterMs: number): History {
     const times = this.#atMs.subarray(0, this.length);
     const first = times.findIndex((atMs) => atMs > afterMs);
@@ -80,16 +79,16 @@ export class Histories {
   /** Null until the first heartbeat. */
   cluster: Samples<(typeof clusterNumbers)[number]> | null = null;
   workers: Map<WorkerState, Samples<(typeof workerNumbers)[number]>> = new Map();
-  /** Tasks that had ended at the last sample, and how long the scheduler had worked. */
+  /** The count of ended tasks and the scheduler's busy time, as of the last sample. */
   ended = 0;
   busyMs = 0;
-  /** As the shell has measured it last. */
+  /** The scheduler's busy time, as last reported by the shell. */
   measuredBusyMs = 0;
 }
 
 type Turn = TurnWith<{ histories: Histories }>;
 
-/** A heartbeat came. */
+/** Takes any samples that are due when a heartbeat arrives. */
 export function sample(turn: Turn, worker: WorkerState): void {
   const { histories } = turn.state;
   const own = getOrInsert(
@@ -137,7 +136,7 @@ export function endHistory({ state }: Turn, worker: WorkerState): void {
 
 const nothing: History = { atMs: [], columns: {} };
 
-/** @param afterMs - only what is newer */
+/** Returns the cluster's samples taken after `afterMs`. */
 export const historyOf = (
   { histories }: EngineState & { histories: Histories },
   afterMs = 0,

@@ -1,5 +1,6 @@
-// Tells subscribed clients which running tasks a lost worker or executor has cut short. The scheduler runs
-// them again as usual; only a client that knows the batch job can tell that they would be killed again.
+// Notifies subscribed clients of running tasks interrupted by the loss of a worker or executor. The
+// scheduler retries them as usual; only a client that knows the batch job can predict that they would be
+// killed again.
 import { interruptionsTopic } from "@acme/protocol";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { reserveIfSilent } from "../../engine/reserved-tasks.js";
@@ -14,7 +15,7 @@ function tell(turn: Turn, fields: Readonly<Record<string, unknown>>): void {
   logEvent(turn, interruptionsTopic, new Map(Object.entries(fields)));
 }
 
-/** By the last heartbeat; a worker's only task may have begun since. */
+/** Returns the tasks running at the last heartbeat, or else the only task, which may have started since. */
 function startedTasks(
   turn: Turn,
   { address, processing }: WorkerState,

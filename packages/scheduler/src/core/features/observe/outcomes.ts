@@ -1,5 +1,5 @@
-// Counts what has ended as users submitted it, so that every view has the same numbers: their own tasks, and
-// the calls that maps tell of instead of the tasks that make those. Decides nothing.
+// Counts finished and failed work as users submitted it, so that all views agree. Ordinary tasks count
+// individually. For maps, the reported calls count instead of the tasks.
 import { isInternalKey, mapOfKey } from "@acme/protocol";
 import type { Task, TaskStateName } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
@@ -13,18 +13,18 @@ export interface Counts {
 export class Outcomes implements Counts {
   done = 0;
   failed = 0;
-  /** Of the failed ones: tasks that never ran since an input failed, and calls of maps. */
+  /** Failed tasks that never ran because an input failed. `failedCalls` counts failed map calls. */
   skipped = 0;
   failedCalls = 0;
-  /** By function; the one that was first is forgotten first. */
+  /** Counts by function. The oldest entry is evicted first. */
   readonly functions: Map<string, Counts> = new Map();
 }
 
-/** Whether a task counts by itself. */
+/** Checks whether a task counts individually, which internal tasks and map tasks do not. */
 export const isUsersTask = (key: string): boolean =>
   !isInternalKey(key) && mapOfKey(key) === undefined;
 
-/** A task has moved, and it has perhaps ended. */
+/** Updates the counts after a task has changed state. */
 export function countTask(
   { state }: TurnWith<{ outcomes: Outcomes }>,
   task: Task,

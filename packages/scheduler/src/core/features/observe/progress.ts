@@ -1,6 +1,5 @@
-// How far a computation is, for progress bars: the tasks that some keys need, and which of them are done.
-// Looked for now and then, and only at what was not done. Corresponds to Progress and MultiProgress of
-// dask's diagnostics.
+// Tracks how many of the tasks needed for a set of keys are done, for progress bars. The unfinished tasks
+// are polled periodically. Corresponds to Dask's Progress and MultiProgress.
 import { keySplit, type TaskKey, type WireKey } from "@acme/protocol";
 import { each } from "../../engine/collections.js";
 import type { Task } from "../../engine/model.js";
@@ -13,7 +12,7 @@ type Turn = TurnWith<{ watches: Watches }>;
 
 interface Watch {
   readonly wish: WatchWish;
-  /** Null: the graph of the keys is not there yet. */
+  /** Null until the graph with the watched keys has arrived. */
   progress: Progress | null;
   nextMs: number;
 }
@@ -25,18 +24,17 @@ export class Watches {
 
 type Watched = Extract<FeatureEvent, { type: "watched" }>;
 
-/** Begins to watch; told once the keys are known. */
+/** Adds a watcher. Reports begin once its keys are known. */
 export function watch({ state, nowMs }: Turn, { watchId, wish }: Watched): void {
   state.watches.open.set(watchId, { wish, progress: null, nextMs: nowMs });
   state.watches.nextMs = nowMs;
 }
 
-/** The watcher is gone. */
 export function unwatch({ state }: Turn, { watchId }: Pick<Watched, "watchId">): void {
   state.watches.open.delete(watchId);
 }
 
-/** Tells everybody whose turn it is. */
+/** Sends the progress reports that are due. */
 export function tellWatchers(turn: Turn): void {
   const { watches } = turn.state;
   if (watches.open.size === 0) return;
@@ -53,7 +51,7 @@ export function tellWatchers(turn: Turn): void {
 function look(turn: Turn, watchId: number, one: Watch): void {
   const { wish } = one;
   one.progress ??= beginProgress(turn.state, wish.keys, wish.complete, wish.groups === "spans");
-  // A look at very many tasks must not be most of what a scheduler does.
+  // Poll large graphs less often, so that polling does not dominate the scheduler's time.
   const looked = one.progress?.remaining.size ?? 0;
   one.nextMs = turn.nowMs + Math.max(wish.everyMs, looked * coreLimits.watchPausePerTaskMs);
   if (one.progress === null) return;
@@ -79,27 +77,27 @@ function countsOf(progress: Progress, groups: WatchWish["groups"]): object {
 }
 
 export interface Progress {
-  /** Tasks that count, by prefix, and in all. */
+  /** The number of tracked tasks per prefix or span. */
   all: Map<string, number>;
   total: number;
   remaining: Set<TaskKey>;
-  /** Where tasks are grouped by spans: the span of each; by prefix their keys tell it. */
+  /** Each task's span id, or null when grouping by prefix. */
   spanOf: ReadonlyMap<TaskKey, string> | null;
-  /** dask's name and id of each span that counts. */
+  /** The name and id of each tracked span. */
   spans: ReadonlyMap<string, Span>;
-  /** Without these there is nothing to wait for. */
+  /** The watched keys. If one of them is forgotten, the watch ends with an error. */
   targets: ReadonlySet<TaskKey>;
   status: "finished" | "error" | null;
-  /** The task that failed or was cancelled (then without an exception). */
+  /** The task that failed or was cancelled. For a cancelled task, `exception` is `true`. */
   error: { key: WireKey; exception: unknown } | null;
 }
 
 type Span = readonly [name: string, id: string];
 
-/** What dask calls a span of tasks that were made in none. */
+/** Dask's span for tasks created outside any span. */
 const noSpan: Span = ["default", "default"];
 
-/** A program names its spans in annotations: all names of the nested ones, and their ids. */
+/** Reads a task's span from its annotations, which list the names and ids of all enclosing spans. */
 function spanOfTask(task: Task): Span {
   const annotations: unknown = task.rare?.annotations;
   const span = annotations instanceof Map ? (annotations.get("span") as unknown) : undefined;
@@ -110,10 +108,10 @@ function spanOfTask(task: Task): Span {
 }
 
 /**
- * Begins to watch; null as long as not all of the keys are known.
+ * Starts tracking the tasks that the keys need. Returns null if any key is still unknown.
  *
- * @param complete - what is done already counts too
- * @param bySpans - group tasks by the spans of the program that made them, not by prefix
+ * @param complete - whether to include dependencies that have already finished
+ * @param bySpans - whether to group tasks by span instead of by prefix
  */
 export function beginProgress(
   state: EngineState,
@@ -149,7 +147,7 @@ export function beginProgress(
   return { all, total, remaining, spanOf, spans, targets, status: null, error: null };
 }
 
-/** All tasks that these need, themselves included; without `complete` those that are not done. */
+/** Returns the tasks and all their dependencies. Finished tasks are included only with `complete`. */
 function needed(tasks: readonly Task[], complete: boolean): Set<Task> {
   const found = new Set<Task>();
   const stack = [...tasks];
@@ -162,7 +160,7 @@ function needed(tasks: readonly Task[], complete: boolean): Set<Task> {
   return found;
 }
 
-/** Looks what has been done since. A failure is told with all that was done before it. */
+/** Updates the remaining tasks. Continues past a failure, so that the final counts are accurate. */
 export function followProgress(state: EngineState, progress: Progress): void {
   if (progress.status !== null) return;
   const { remaining, targets } = progress;
@@ -171,7 +169,7 @@ export function followProgress(state: EngineState, progress: Progress): void {
     if (task?.state === "erred") {
       fail(progress, task.wire, task.rare?.blame?.rare?.exception ?? task.rare?.exception);
     } else if (task === undefined && targets.has(key)) {
-      // One that nobody needs any more has been used; it may be gone, unless it is what was wanted.
+      // A forgotten target was cancelled. Other tasks are forgotten normally after use.
       fail(progress, key, true);
     } else if (task === undefined || task.state === "memory" || task.state === "released") {
       remaining.delete(key);
@@ -180,14 +178,14 @@ export function followProgress(state: EngineState, progress: Progress): void {
   if (remaining.size === 0) progress.status = "finished";
 }
 
-/** The first to fail is the one that is told of. */
+/** Records a failure. Only the first is reported. */
 function fail(progress: Progress, key: WireKey, exception: unknown): void {
   if (progress.error !== null) return;
   progress.status = "error";
   progress.error = { key, exception: exception ?? true };
 }
 
-/** Every prefix or span that counts, those that are done with 0. */
+/** Counts the remaining tasks per prefix or span, including 0 for finished groups. */
 export function remainingByGroup({ all, remaining, spanOf }: Progress): Map<string, number> {
   const counts = new Map<string, number>();
   for (const name of all.keys()) counts.set(name, 0);

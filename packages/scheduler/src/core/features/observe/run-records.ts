@@ -1,6 +1,6 @@
-// What is remembered of runs that ended, for whoever asks: what ran where and when (dask's
-// TaskStreamPlugin), and what workers told of the tasks of some graphs (its CollectTaskMetaDataPlugin).
-// Bounded, in columns and packed texts, since plain messages would take ten times as much. Decides nothing.
+// Records ended task runs on request: where and when they ran (Dask's TaskStreamPlugin), and their metadata
+// (Dask's CollectTaskMetaDataPlugin). The records are bounded, and use columns and packed strings, because
+// the original messages would take ten times as much memory.
 import {
   LongValue,
   type TaskKey,
@@ -23,7 +23,7 @@ type Finished = Extract<WorkerToScheduler, { op: "task-finished" }>;
 type Erred = Extract<WorkerToScheduler, { op: "task-erred" }>;
 type Span = ReadonlyMap<string, unknown>;
 
-/** What many runs have in common: one object for all of them. */
+/** Fields that are equal for many runs, and stored once for all of them. */
 interface Kind extends Pick<Finished, "type" | "typename"> {
   worker: string;
   thread: unknown;
@@ -31,15 +31,15 @@ interface Kind extends Pick<Finished, "type" | "typename"> {
   status: "OK" | "error";
 }
 
-/** What few runs have. */
+/** Fields that few runs have. */
 interface Rest {
-  /** All spans of time if there is not just one with a start and a stop. */
+  /** The run's time spans, or null in the usual case of a single plain span. */
   spans: readonly Span[] | null;
   metadata: unknown;
   failure: Pick<Erred, "exception_text" | "traceback_text"> | null;
 }
 
-/** So many runs in a row, a column for each of their fields; times in seconds since the epoch. */
+/** A block of consecutive runs, with one column per field. Times are in seconds since the epoch. */
 interface Part {
   length: number;
   texts: Texts | PackedTexts;
@@ -50,7 +50,7 @@ interface Part {
   rest: Map<number, Rest>;
 }
 
-/** Packed once the part is full: texts by themselves would take more than all other columns. */
+/** Packed once the part is full, because separate strings take more memory than all other columns. */
 interface Texts {
   keys: TaskKey[];
   stimuli: string[];
@@ -62,14 +62,14 @@ interface PackedTexts {
 }
 
 export class TaskStream {
-  /** All are full but the last. */
+  /** Only the last part can be incomplete. */
   parts: Part[] = [];
   /** Runs ever recorded. */
   index = 0;
   kinds = new Map<string, Kind>();
 }
 
-/** @param stream - null: nobody has ever asked */
+/** Records a run. `stream` is null until a client first requests the task stream. */
 export function recordRun(
   stream: TaskStream | null,
   key: TaskKey,
@@ -119,7 +119,7 @@ function restOf(message: RunEnd, spans: Rest["spans"]): Rest | null {
   return isEmpty && spans === null ? null : { spans, metadata, failure: null };
 }
 
-/** Known ones are kept without the message that they came in. */
+/** Returns the shared Kind for a run. Its bytes are copied, so that the message is not retained. */
 function kindOf({ kinds }: TaskStream, worker: string, action: string, message: RunEnd): Kind {
   const { thread = null } = message;
   const finished = message.op === "task-finished" ? message : null;
@@ -157,7 +157,7 @@ function lastStop(startstops: readonly Span[]): number {
   return last;
 }
 
-/** As dask names it. Errors themselves are not kept: they can be large, and have their text. */
+/** Converts a record to Dask's format. Exceptions can be large, so only their text is available. */
 function onWire(part: Part, texts: Texts, at: number): Record<string, unknown> {
   const key = wireKey(texts.keys[at] as TaskKey);
   const { worker, thread, status, action, type, typename } = part.kinds[at] as Kind;
@@ -179,14 +179,14 @@ export interface StreamQuery {
   startS?: number | undefined;
   stopS?: number | undefined;
   count?: number | undefined;
-  /** Only runs after so many. */
+  /** Selects the runs from this index on, counted since recording began. */
   startIndex?: number | undefined;
 }
 
-/** The runs that a query means, oldest first. */
+/** Returns the runs that match a query, oldest first. */
 export function runsIn(stream: TaskStream | null, query: StreamQuery): LongValue {
   if (stream === null) return LongValue.list([], () => null);
-  // It may drop parts, or begin one, while this is written.
+  // Copy the list, because the stream may drop or add parts while the reply is encoded.
   const parts = [...stream.parts];
   const { taskStreamPart: size } = coreLimits;
   const [first, end] = selected(stream, query);
@@ -207,7 +207,7 @@ function textsOf({ texts }: Part): Texts {
   return { keys: unpackTexts(keys) as TaskKey[], stimuli: unpackTexts(stimuli as string) };
 }
 
-/** Places among those that are kept. */
+/** Returns the range that a query selects, as indices into the retained runs. */
 function selected(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
   const kept = keptRuns(stream);
   const bounded = (place: number) => Math.min(Math.max(0, place), kept);
@@ -228,7 +228,7 @@ function keptRuns({ parts }: TaskStream): number {
   return last === undefined ? 0 : (parts.length - 1) * coreLimits.taskStreamPart + last.length;
 }
 
-/** Where the first run that stopped at this time or later is; they ended about in this order. */
+/** Finds the first run that stopped at or after a time. Runs are roughly sorted by stop time. */
 function firstStopping(stream: TaskStream, seconds: number): number {
   const { taskStreamPart: size } = coreLimits;
   let left = 0;
@@ -242,15 +242,15 @@ function firstStopping(stream: TaskStream, seconds: number): number {
   return left;
 }
 
-/** Metadata of the tasks of graphs that came since a collector was started. */
+/** The metadata of tasks submitted while a collector was active. */
 export class Collected {
   /** Collectors ever started. */
   started = 0;
-  /** Tasks that have not ended, and how many had been started when their graph came. */
+  /** Unfinished tasks, each with the value of `started` when it was submitted. */
   awaited: Map<TaskKey, number> = new Map();
-  /** Those that have, marked with the same number; negative: with an error. */
+  /** Ended tasks, marked with their `started` value, which is negated if they failed. */
   ended = new EndedTasks();
-  /** What their workers told of a few of them, and the same number. */
+  /** The metadata of the few ended tasks that have any. */
   metadata: Map<TaskKey, { readonly started: number; readonly metadata: unknown }> = new Map();
 }
 
@@ -282,7 +282,7 @@ export function stopCollecting(turn: Turn, asked: Asked<"stop_task_metadata">): 
   stop(turn, name);
 }
 
-/** There may be a million of them, so that each is read when it is written. */
+/** Builds a lazy map, because there may be a million tasks. */
 function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unknown) {
   const pairs = function* (): Iterable<[WireKey, unknown]> {
     for (const [key, mark] of tasks) yield [wireKey(key), make(key, mark)];
@@ -290,14 +290,14 @@ function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unk
   return LongValue.pairs(tasks.length, pairs());
 }
 
-/** Drops a collector, and what it alone would have been told. */
+/** Removes a collector, and the records that no other collector needs. */
 function stop({ state }: Turn, name: string): void {
   const { collectors } = state.extensions;
   const { awaited, ended, metadata } = state.collected;
   const gone = collectors.get(name);
   if (gone === undefined) return;
   collectors.delete(name);
-  // They are in the order in which they were started.
+  // Collectors are stored in the order in which they started.
   const [oldest = Number.POSITIVE_INFINITY] = collectors.values();
   if (oldest < gone) return;
   for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
@@ -305,7 +305,7 @@ function stop({ state }: Turn, name: string): void {
   for (const [key, said] of metadata) if (said.started < oldest) metadata.delete(key);
 }
 
-/** A graph came: its tasks are looked for from now on. */
+/** Starts tracking a new graph's tasks, if a collector is active. */
 export function expectTasks({ state }: Turn, tasks: readonly Task[]): void {
   if (state.extensions.collectors.size === 0) return;
   const { awaited, ended, started } = state.collected;
@@ -314,7 +314,7 @@ export function expectTasks({ state }: Turn, tasks: readonly Task[]): void {
   }
 }
 
-/** A task has ended, in memory or with an error. */
+/** Records a tracked task if it has just finished or failed. */
 export function collect({ state: { collected } }: Turn, task: Task): void {
   const { awaited, ended, metadata } = collected;
   if (awaited.size === 0 || (task.state !== "memory" && task.state !== "erred")) return;
@@ -329,14 +329,14 @@ export function collect({ state: { collected } }: Turn, task: Task): void {
 
 const partLength = 1_000;
 
-/** One after another; a key may stand here more than once, the last is what counts. */
+/** A block of ended tasks, in order. If a key occurs more than once, its last entry wins. */
 interface EndedPart {
   /** Packed once the part is full. */
   keys: TaskKey[] | string;
   marks: number[] | Int32Array;
 }
 
-/** Some of the record as it was when they were selected; read as they are asked for. */
+/** A snapshot of selected entries, which are unpacked lazily. */
 interface SelectedTasks extends Iterable<[TaskKey, number]> {
   readonly length: number;
 }
@@ -357,14 +357,14 @@ export class EndedTasks {
     if ((last.keys as TaskKey[]).push(key) === partLength) pack(last);
   }
 
-  /** Those with such a mark. */
+  /** Selects the entries whose mark satisfies a predicate. */
   select(isMeant: (mark: number) => boolean): SelectedTasks {
     const parts = this.parts.map(copyOf);
     const length = parts.reduce((sum, part) => sum + countOf(part, isMeant), 0);
     return { length, [Symbol.iterator]: () => entriesOf(parts, isMeant) };
   }
 
-  /** Drops all without such a mark. */
+  /** Removes the entries whose mark does not satisfy a predicate. */
   keep(isKept: (mark: number) => boolean): void {
     const parts: EndedPart[] = [];
     this.length = 0;
@@ -383,7 +383,7 @@ function pack(part: EndedPart): void {
   part.marks = Int32Array.from(part.marks);
 }
 
-/** A full part does not change any more. */
+/** A packed part is immutable, and needs no copy. */
 const copyOf = (part: EndedPart): EndedPart =>
   typeof part.keys === "string" ? part : { keys: [...part.keys], marks: [...part.marks] };
 
@@ -415,7 +415,11 @@ function* entriesOf(
   }
 }
 
-/** @param texts - each of less than 2^16 characters */
+/**
+ * Packs strings into one, omitting the prefix that each shares with its predecessor.
+ *
+ * @param texts - each must be shorter than 2^16 characters
+ */
 export function packTexts(texts: readonly string[]): string {
   const parts: string[] = [];
   let last = "";
@@ -427,7 +431,7 @@ export function packTexts(texts: readonly string[]): string {
   return parts.join("");
 }
 
-/** What was given to {@link packTexts}. */
+/** The inverse of {@link packTexts}. */
 export function unpackTexts(packed: string): string[] {
   const texts: string[] = [];
   let last = "";
@@ -440,7 +444,7 @@ export function unpackTexts(packed: string): string[] {
   return texts;
 }
 
-/** At most 255, so that the packed text needs one byte for each character. */
+/** Returns the common prefix length, capped at 255 so that V8 can use one byte per character. */
 function sharedStart(a: string, b: string): number {
   const most = Math.min(a.length, b.length, 255);
   let length = 0;

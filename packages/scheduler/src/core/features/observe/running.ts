@@ -1,5 +1,5 @@
-// What runs now, by the latest heartbeats: which tasks and calls have been running longest, and how long
-// the rest will take. Reads only.
+// Reports the longest-running tasks and calls, and estimates the remaining time, from the latest
+// heartbeats.
 import { callOfKey, mapOfKey } from "@acme/protocol";
 import type { LongRun } from "@acme/protocol/dashboard";
 import { codeOf, type Task, type TaskPrefix } from "../../engine/model.js";
@@ -35,7 +35,7 @@ function isOverdue({ task, runningMs }: Run): boolean {
   return usualMs >= 0 && runningMs >= Math.max(longRunMs, overdueFactor * usualMs);
 }
 
-/** Overdue ones first, then the longest. */
+/** Returns the long-running tasks: overdue tasks first, then by running time. */
 export function longestRuns(state: State): LongRun[] {
   const long = [...runsOf(state)].filter(({ runningMs }) => runningMs >= coreLimits.longRunMs);
   long.sort((a, b) => Number(isOverdue(b)) - Number(isOverdue(a)) || b.runningMs - a.runningMs);
@@ -56,7 +56,7 @@ export function longestRuns(state: State): LongRun[] {
   });
 }
 
-/** Of one map, the numbers of the calls among {@link longestRuns}. */
+/** Returns the numbers of a map's calls that are among {@link longestRuns}. */
 export const longestCalls = (state: State, map: string): number[] =>
   longestRuns(state).flatMap(({ key, call }) => (mapOfKey(key) === map ? (call ?? []) : []));
 
@@ -72,8 +72,9 @@ export function openTasks({ states }: TaskPrefix): number {
 }
 
 /**
- * What is left of all runs, shared by all threads; but no run ends before its own time is over, and one
- * that is late may be as late again. Null: durations are not known, or it depends on an overdue run.
+ * Estimates the time left as the remaining work divided by the threads, but at least the longest remaining
+ * run. A late run is expected to overrun by as much again. Returns null if durations are unknown, or an
+ * overdue run dominates.
  */
 export function timeLeftMs(state: State): number | null {
   let leftMs = 0;

@@ -1,5 +1,6 @@
-// The state in one look, for a page or a cluster that asks again every second: totals, functions, workers,
-// and what was logged last. Reads kept counters and never walks over tasks; long lists are cut short.
+// Builds the summaries that the dashboard and cluster managers poll every second: totals, functions,
+// workers and recent log lines. They use counters instead of iterating over tasks, and long lists are
+// truncated.
 
 import { isInternalKey, LongValue } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
@@ -14,7 +15,7 @@ import type { Outcomes } from "./outcomes.js";
 import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
 
-/** What the shell knows and the core does not. */
+/** The scheduler's address and service ports, which only the shell knows. */
 export interface Whereabouts {
   address: string;
   services?: Record<string, number>;
@@ -41,7 +42,7 @@ export function workerIdentity(worker: WorkerState): Map<string, unknown> {
   return identity;
 }
 
-/** @param workersListed - −1: all, 0: none, n: the first n */
+/** Returns Dask's description of the cluster, with the first `workersListed` workers (−1 for all). */
 export function identity(state: EngineState, where: Whereabouts, workersListed = -1) {
   const workers = new Map<string, Map<string, unknown>>();
   let memory = 0;
@@ -61,12 +62,12 @@ export function identity(state: EngineState, where: Whereabouts, workersListed =
     total_threads: state.totalThreads,
     total_memory: memory,
     workers,
-    /** For our own peers; `waiting`: tasks that could run if a worker took them. */
+    /** For acme peers. `waiting` counts ready tasks that have no worker yet. */
     acme: { waiting: queued + homeless, expected: expectedWorkers(state) },
   };
 }
 
-/** [key] */
+/** Returns the tasks' keys as a lazily encoded list. */
 export const keysIn = (tasks: Iterable<Task>): LongValue =>
   LongValue.list(tasks, (task) => task.wire);
 
@@ -77,9 +78,9 @@ type State = EngineState & {
   outcomes: Outcomes;
 };
 
-/** What the core knows of it; the time, and how busy the scheduler is, its shell adds. */
+/** The core's part of the status. The shell adds the time and the scheduler's load. */
 export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
-  /** P2P shuffles that go on; as many as workers are listed. */
+  /** The active P2P shuffles, truncated to the same length as the worker list. */
   readonly shuffles: readonly ShuffleStatus[];
 }
 
@@ -113,7 +114,7 @@ export function status(state: State): Status {
   };
 }
 
-/** Those with the most to do come first, then the largest. */
+/** Summarizes functions, ordered by unfinished tasks and then by total tasks. */
 function functionsOf(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
   const { done, failed, skipped, functions } = state.outcomes;
   const calls = openCalls(state.activities, state.nowMs);
@@ -155,7 +156,7 @@ function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "bus
     memory.usedBytes += one.memoryBytes ?? 0;
     memory.heldBytes += one.heldBytes;
     memory.spilledBytes += one.spilledBytes;
-    // A share of an unknown total would tell nothing.
+    // If any worker has no limit, a total would be meaningless.
     if (one.memoryLimitBytes === null) memory.limitBytes = null;
     else if (memory.limitBytes !== null) memory.limitBytes += one.memoryLimitBytes;
     if (workers.length < coreLimits.statusWorkers) workers.push(one);
@@ -191,11 +192,11 @@ export function workerStatus(worker: WorkerState): WorkerStatus {
 type WorkerSightRow = [string, string, string, number, number];
 
 export interface WorkerSights {
-  /** Another one when a worker comes, goes or changes its status; loads do not count. */
+  /** Changes when a worker joins, leaves or changes status, but not when its load changes. */
   version: string;
-  /** Null: as they were at the version that was asked about. */
+  /** Null if the caller's version is still current. */
   workers: WorkerSightRow[] | null;
-  /** Seconds that the shortest of the waiting tasks takes, as far as is known: at least so many. */
+  /** A lower estimate of the shortest waiting task's duration, in seconds. */
   next_task: number;
 }
 
@@ -214,7 +215,7 @@ export function workerSights(state: EngineState, since?: string): WorkerSights {
   return { version, workers, next_task };
 }
 
-/** 0 if nothing waits. Of functions that never ended yet, what they have taken so far counts. */
+/** Returns 0 if no task waits. A function without a finished task uses its running time so far. */
 function nextTaskUs({ prefixes }: EngineState): number {
   let shortestUs = Number.POSITIVE_INFINITY;
   for (const { unplaced, durationUs, runningUs } of prefixes.values()) {

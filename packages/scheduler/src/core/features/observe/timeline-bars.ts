@@ -1,6 +1,6 @@
-// Bars of the task stream, in parts of a fixed size that never change once they are full. Short runs of a
-// lane are joined, so that the history of any run has room. Knows no tasks: whose lane it is, and what the
-// functions are called, timeline.ts knows.
+// Stores the task stream's bars in fixed-size parts, which are immutable once full. Short runs in a lane
+// are merged, so that a history of any length fits. timeline.ts maps the lane and function numbers to
+// names.
 import { ownKey, type TaskKey } from "@acme/protocol";
 import { BarColumns, barKinds } from "@acme/protocol/dashboard";
 
@@ -8,18 +8,18 @@ export const kindOf = Object.fromEntries(barKinds.map((name, kind) => [name, kin
   Record<(typeof barKinds)[number], number>
 >;
 
-/** One run, or some that were joined. Times in milliseconds. */
+/** One run, or several merged runs. Times are in milliseconds. */
 export interface Bar {
   lane: number;
   startMs: number;
   stopMs: number;
-  /** Without the gaps between the runs. */
+  /** The time spent running, excluding gaps between merged runs. */
   busyMs: number;
   function: number;
   kind: number;
   count: number;
   failed: number;
-  /** Empty if it is more than one run, or none of a task. */
+  /** The task's key. Empty for merged runs, and for bars without a task. */
   key: TaskKey;
 }
 
@@ -27,7 +27,7 @@ export interface Bar {
 export class BarPart {
   readonly columns = new BarColumns();
   length = 0;
-  /** One text once it is full, since a thousand small ones take more memory. */
+  /** Joined into one string when the part is full, to save memory. */
   #keys: TaskKey[] | { readonly text: string; readonly ends: Uint32Array } = [];
 
   add(bar: Bar): void {
@@ -43,7 +43,7 @@ export class BarPart {
     this.#keys = { text: keys.join(""), ends };
   }
 
-  /** Without its key, for who only looks at columns. */
+  /** Appends a bar without its key, for parts that are only displayed. */
   show(bar: Bar): void {
     const { columns, length: at } = this;
     columns.lane[at] = bar.lane;
@@ -57,14 +57,14 @@ export class BarPart {
     this.length += 1;
   }
 
-  /** Empty if there is none. */
+  /** Returns a bar's key, or an empty string if it has none. */
   keyOf(bar: number): TaskKey {
     const keys = this.#keys;
     if (Array.isArray(keys)) return keys[bar] ?? ("" as TaskKey);
     return keys.text.slice(keys.ends[bar - 1] ?? 0, keys.ends[bar] ?? 0) as TaskKey;
   }
 
-  /** Each in an object of its own. */
+  /** Yields each bar as a new object. */
   *bars(): Generator<Bar> {
     const { columns, length } = this;
     for (let at = 0; at < length; at++) {
@@ -86,16 +86,16 @@ export class BarPart {
 
 export class Bars {
   readonly resolutionMs: number;
-  /** All are full but the last. */
+  /** Only the last part can be incomplete. */
   readonly parts: BarPart[] = [];
-  /** The latest bar of each lane, by the number of the lane: it may still grow. */
+  /** The latest bar of each lane, which may still grow. Indexed by lane. */
   readonly growing: (Bar | undefined)[] = [];
 
   constructor(resolutionMs: number) {
     this.resolutionMs = resolutionMs;
   }
 
-  /** Bars of one lane come in their order. The object is kept as it is. */
+  /** Adds a bar, and takes ownership of the object. A lane's bars must be added in time order. */
   add(bar: Bar): void {
     const last = this.growing[bar.lane];
     if (last !== undefined && this.#areOne(last, bar)) {
@@ -103,14 +103,15 @@ export class Bars {
       return;
     }
     if (last !== undefined) openPart(this.parts).add(last);
-    // A key may be a slice of all the text that came with it, and would keep that.
+    // Copy the key, which may be a slice that retains a whole message.
     if (bar.key !== "") bar.key = ownKey(bar.key);
     this.growing[bar.lane] = bar;
   }
 
   /**
-   * Long runs stand alone. Short ones of different functions are joined only as far as nobody could tell
-   * them apart at this resolution; so a lane has at most a few bars in each stretch of this length.
+   * Checks whether two bars should be merged. Long runs never are. Short runs of different functions are
+   * merged only if they fit within `resolutionMs` together, so a lane has just a few bars per interval of
+   * that length.
    */
   #areOne(last: Bar, next: Bar): boolean {
     const { resolutionMs } = this;
@@ -121,14 +122,14 @@ export class Bars {
   }
 }
 
-/** The last of the parts, or a new one behind it if that is full. */
+/** Returns the last part, after appending a new one if it was full. */
 export function openPart(parts: BarPart[]): BarPart {
   const last = parts.at(-1);
   if (last === undefined || last.length === BarColumns.capacity) parts.push(new BarPart());
   return parts.at(-1) as BarPart;
 }
 
-/** Failed runs stand in one row with others: their number tells of them. */
+/** Failed and successful runs can be merged, because the bar keeps a count of failures. */
 const isAlike = (a: Bar, b: Bar): boolean =>
   a.function === b.function &&
   (a.kind === b.kind || (a.kind <= kindOf.failed && b.kind <= kindOf.failed));
@@ -143,7 +144,7 @@ function join(last: Bar, next: Bar): void {
   last.key = "" as TaskKey;
 }
 
-/** Failed only if all of them are. */
+/** Returns a merged bar's kind, which is "failed" only if all its runs failed. */
 function kindAfter(last: Bar, next: Bar): number {
   const kind = next.busyMs > last.busyMs ? next.kind : last.kind;
   if (kind > kindOf.failed) return kind;
@@ -151,8 +152,8 @@ function kindAfter(last: Bar, next: Bar): number {
 }
 
 /**
- * Twice as coarse, or as often that: as long as half of the bars are long runs, to join the others does not
- * make room.
+ * Returns the next resolution, doubling it until it exceeds the median run time. With a finer resolution,
+ * half of the bars could not be merged, and too little space would be freed.
  */
 export function coarserMs({ parts, resolutionMs }: Bars): number {
   const some = parts.flatMap(({ columns: { busyMs, count } }) => {
@@ -164,16 +165,16 @@ export function coarserMs({ parts, resolutionMs }: Bars): number {
   return coarser;
 }
 
-/** Places in a part of the bars that stand for all of it. */
+/** The positions at which each part is sampled. */
 const looks = Array.from({ length: 8 }, (_, i) => (i * BarColumns.capacity) / 8);
 
-/** Joins the bars of another at a coarser resolution, a few parts at a time, while that one goes on. */
+/** Rebuilds bars at a coarser resolution, a few parts at a time, while the source keeps growing. */
 export class Condensing {
   readonly from: Bars;
   readonly to: Bars;
-  /** New place of each lane, −1: it goes; null: all stay. */
+  /** Each lane's new index, or −1 if it is dropped. Null if all lanes are kept. */
   readonly lanes: Int32Array | null;
-  /** Runs whose lane goes. */
+  /** The number of runs in dropped lanes. */
   leftOut = 0;
   #next = 0;
 
@@ -183,7 +184,7 @@ export class Condensing {
     this.lanes = lanes;
   }
 
-  /** @returns whether all are joined; then the other must not be added to any more */
+  /** Processes up to `parts` parts. Returns true when done, after which the source must not change. */
   goOn(parts: number): boolean {
     const { parts: all, growing } = this.from;
     const full = all.length - (all.at(-1)?.length === BarColumns.capacity ? 0 : 1);

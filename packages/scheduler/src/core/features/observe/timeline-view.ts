@@ -1,5 +1,5 @@
-// The task stream as pages ask for it: the parts that one lacks, with what changes all the time; and for a
-// report, all since a time. Reads only; bars stay as they lie in memory.
+// Builds task stream responses. The dashboard gets the parts that it lacks and the bars that are still
+// changing, and a report gets all bars since a given time. Bars keep their in-memory column format.
 
 import type { TaskKey } from "@acme/protocol";
 import {
@@ -15,7 +15,7 @@ import { type Bar, type BarPart, kindOf, openPart } from "./timeline-bars.js";
 
 type State = EngineState & { readonly timeline: Timeline };
 
-/** Parts as they lie in memory: whoever sends them writes them as text. */
+/** Parts as raw buffers, which the sender encodes as base64. */
 type Parts = readonly { index: number; length: number; memory: ArrayBuffer }[];
 
 type PartLists = "parts" | "growing" | "running";
@@ -23,11 +23,11 @@ type PartLists = "parts" | "growing" | "running";
 export type TimelineView = Omit<Answer, PartLists> & Readonly<Record<PartLists, Parts>>;
 
 export interface TimelineQuery {
-  /** That of the last answer. */
+  /** The epoch of the previous response. */
   readonly epoch?: number | undefined;
-  /** The first part that is wanted, if the epoch is still the same; else all are. */
+  /** The first part to return. If the epoch has changed, the response starts at part 0. */
   readonly part?: number | undefined;
-  /** At most so many parts; a page that draws no bars asks for none. */
+  /** The maximum number of parts. A page that draws no bars requests 0. */
   readonly most?: number | undefined;
 }
 
@@ -44,7 +44,7 @@ export function timelineOf(state: State, query: TimelineQuery = {}): TimelineVie
   };
 }
 
-/** All that ended after a time, for a report; whoever asks may pause wherever it yields. */
+/** Collects the bars that ended after a time, for a report. The caller may pause at each yield. */
 export function* timelineSince(state: State, sinceMs: number): Generator<undefined, TimelineView> {
   const { timeline, settings } = state;
   const { bars } = timeline;
@@ -57,7 +57,7 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   const isMeant = (bar: Bar | undefined): bar is Bar => {
     if (bar === undefined || bar.stopMs <= sinceMs - settings.startedMs) return false;
     const sum = bar.function * barKinds.length + bar.kind;
-    // Those of a row that failed are counted as what they are.
+    // Count the failed runs within a merged bar as failures.
     const failed = bar.kind === kindOf.compute ? bar.failed : 0;
     counts[sum] = (counts[sum] as number) + bar.count - failed;
     counts[sum + kindOf.failed] = (counts[sum + kindOf.failed] ?? 0) + failed;
@@ -74,7 +74,7 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   return { ...frameOf(state), parts: parts.map(partView), growing, spent };
 }
 
-/** What is told of all bars, whichever are asked for. */
+/** Returns the response fields that do not depend on the requested parts. */
 function frameOf(state: State): Omit<TimelineView, "parts" | "growing" | "spent"> {
   const { timeline, settings, nowMs } = state;
   const { bars, functions, lanes, submitters, epoch, leftOut } = timeline;
@@ -102,7 +102,7 @@ function packed(bars: Iterable<Bar | undefined>): Parts {
   return parts.map(partView);
 }
 
-/** Those that have ended since their worker spoke of them are left out. */
+/** Yields bars for the running tasks, skipping any that have ended since the last heartbeat. */
 function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
   for (const { address, running } of timeline.workers.values()) {
     for (const { lane, task, startMs } of running) {
@@ -126,14 +126,14 @@ function spentBy({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">): Tim
   });
 }
 
-/** Which bar somebody means who looks at the task stream. */
+/** Identifies a bar that the user has selected in the task stream. */
 export type BarQuery = { readonly epoch: number } & (
   | { readonly part: number; readonly bar: number }
   | { readonly growing: number }
   | { readonly running: number }
 );
 
-/** Null: it is several runs, or the bars are others by now. */
+/** Returns a bar's task key, or null if the bar is merged or the epoch has changed. */
 export function keyOfBar({ timeline }: State, query: BarQuery): TaskKey | null {
   if (query.epoch !== timeline.epoch) return null;
   if ("growing" in query) return timeline.bars.growing[query.growing]?.key || null;

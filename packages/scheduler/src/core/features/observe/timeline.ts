@@ -1,5 +1,5 @@
-// Who ran what when, for the whole life of a scheduler: what workers tell of their runs, as bars in lanes.
-// How bars are kept and joined to make room is in timeline-bars.ts. Decides nothing.
+// Records the dashboard's task stream over the scheduler's lifetime, by turning workers' timing reports
+// into bars in lanes. timeline-bars.ts stores and merges the bars.
 import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { getOrInsert } from "@acme/runtime/values";
@@ -11,28 +11,28 @@ import { type Bar, Bars, Condensing, coarserMs, kindOf } from "./timeline-bars.j
 type Turn = TurnWith<{ timeline: Timeline }>;
 
 export class Timeline {
-  /** Raised when all bars are new. */
+  /** Incremented whenever the bars are rebuilt. */
   epoch = 0;
   bars = new Bars(coreLimits.timelineResolutionMs);
   condensing: Condensing | null = null;
   lanes: TimelineLane[] = [];
   workers: Map<string, WorkerLanes> = new Map();
   functions: Map<string, number> = new Map();
-  /** By function, the one whose tasks have submitted its own; −1: a program did. */
+  /** For each function, the function whose tasks submitted it, or −1 for a client. */
   submitters: number[] = [];
-  /** Runs, and milliseconds in them, by function and kind. */
+  /** Run counts and total times, indexed by function and kind. */
   counts: number[] = [];
   spentMs: number[] = [];
-  /** Runs that are in no bar. */
+  /** The number of runs that have no bar. */
   leftOut = 0;
 }
 
-/** Lanes that are as good as each other. */
+/** A worker's interchangeable lanes for one kind of activity. */
 interface LaneGroup {
   lanes: number[];
-  /** So many at most. */
+  /** The maximum number of lanes. */
   most: number;
-  /** Number of the first of its threads, and what the next one's differs by. */
+  /** The first lane's thread number. Each further lane adds `step`. */
   readonly first: number;
   readonly step: number;
 }
@@ -46,9 +46,9 @@ class WorkerLanes {
     first: -2,
     step: -1,
   };
-  /** What the worker said last that it runs, and where that is shown. */
+  /** The tasks running at the last heartbeat, with their lanes. */
   running: RunningTask[] = [];
-  /** The call that each task of a map is at, as far as it says. */
+  /** The current call of each map task, if the worker reports it. */
   calls: Heartbeat["calls"];
   isGone = false;
   readonly address: string;
@@ -61,13 +61,13 @@ class WorkerLanes {
 export interface RunningTask {
   readonly lane: number;
   readonly task: Task;
-  /** Since the scheduler started. */
+  /** Relative to the scheduler's start. */
   readonly startMs: number;
 }
 
 const kindCount = Object.keys(kindOf).length;
 
-/** A run has ended: what its worker says of the time that it took. */
+/** Adds bars for the time spans that a worker reports when a run ends. */
 export function recordBars(turn: Turn, task: Task, worker: WorkerState, message: RunEnd): void {
   if (isInternalKey(task.key)) return;
   const { timeline, settings } = turn.state;
@@ -91,7 +91,7 @@ export function recordBars(turn: Turn, task: Task, worker: WorkerState, message:
   }
 }
 
-/** It left its thread in the middle, and waited from then on. */
+/** Splits a seceded task's bar into the time on its thread and the time spent waiting. */
 function addWaiting(timeline: Timeline, lanes: WorkerLanes, bar: Bar, leftMs: number): void {
   const atMs = Math.min(Math.max(bar.startMs, leftMs), bar.stopMs);
   const before = { stopMs: atMs, busyMs: atMs - bar.startMs, kind: kindOf.compute, failed: 0 };
@@ -112,8 +112,8 @@ function add(timeline: Timeline, group: LaneGroup, worker: WorkerLanes, bar: Bar
 }
 
 /**
- * Workers need not say which thread it was: it is one that was free then, and of several the one that had
- * ended last. −1: there is none, and there may be more.
+ * Picks a lane for a run, since workers need not report the thread. Of the lanes free at `startMs`, takes
+ * the most recently used. Returns −1 if none is free and the group may still grow.
  */
 function freeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: number): number {
   if (most === 1 && lanes.length === 1) return lanes[0] as number;
@@ -135,7 +135,7 @@ function freeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: numbe
   return best < 0 && lanes.length >= most ? soonest : best;
 }
 
-/** −1: there is no room for another. */
+/** Adds a lane and returns its index, or −1 if the lane limit has been reached. */
 function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup): number {
   if (lanes.length >= coreLimits.timelineLanes) return -1;
   group.lanes.push(lanes.length);
@@ -152,11 +152,11 @@ function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): Wor
 
 const otherFunctions = "other functions";
 
-/** Of a function that was told of before. */
+/** Returns the index of a function that has already been registered. */
 export const placeOf = ({ functions }: Timeline, prefix: string): number =>
   functions.get(prefix) ?? (functions.get(otherFunctions) as number);
 
-/** The last place stands for all functions that come when there is no room. */
+/** Registers a function and returns its index. Functions beyond the limit share the last index. */
 function functionNamed(timeline: Timeline, prefix: string): number {
   const { functions, submitters, counts, spentMs } = timeline;
   const known = functions.get(prefix);
@@ -173,21 +173,21 @@ function functionNamed(timeline: Timeline, prefix: string): number {
   return place;
 }
 
-/** −1: it is none that is shown. */
+/** Returns the bar kind for an action, or −1 if the action is not displayed. */
 function kindOfSpan(action: unknown, failed: number): number {
   if (action === "compute") return failed === 1 ? kindOf.failed : kindOf.compute;
   const kind = typeof action === "string" ? (kindOf as Record<string, number>)[action] : undefined;
   return kind !== undefined && kind > kindOf.waiting ? kind : -1;
 }
 
-/** What a worker says that ended long ago, or will end, ended now: it has another clock. */
+/** Estimates a worker's clock skew. A run that ends in the future or long ago is shifted to end now. */
 function clockErrorMs(startstops: RunEnd["startstops"], nowMs: number): number {
-  // They stand in their order.
+  // The spans are in chronological order.
   const lateMs = nowMs - Number(startstops.at(-1)?.get("stop")) * 1000;
   return lateMs < 0 || lateMs > coreLimits.clockErrorMs ? lateMs : 0;
 }
 
-/** A heartbeat says what runs, which may take long, and for how long it has. */
+/** Assigns lanes to the running tasks in a heartbeat, so that long tasks are shown before they end. */
 export function noteRunning(
   turn: Turn,
   worker: WorkerState,
@@ -227,7 +227,7 @@ export function noteRunning(
   }
 }
 
-/** Tasks that a running task has submitted: so people see what it waits for. */
+/** Records which function submitted these tasks, so that users can see what it is waiting for. */
 export function noteSubmitter(
   turn: Turn,
   tasks: readonly Task[],
@@ -242,12 +242,12 @@ export function noteSubmitter(
     if (group.prefix.name === last) continue;
     last = group.prefix.name;
     const place = functionNamed(timeline, last);
-    // A function that calls itself would hide who called it first.
+    // Ignore recursion, which would hide the original submitter.
     if (place !== above) timeline.submitters[place] = above;
   }
 }
 
-/** A worker is gone: what it ran, as far as it has told of that, has failed. */
+/** Records the running tasks of a removed worker as failed. */
 export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
   const { timeline, settings } = state;
   const lanes = timeline.workers.get(worker.address);
@@ -267,7 +267,7 @@ export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
   lanes.running = [];
 }
 
-/** Joins bars once there are too many, a piece of the work in each step. */
+/** Merges bars when there are too many, spreading the work over several steps. */
 export function makeRoom({ state: { timeline } }: Turn): void {
   const { bars, lanes, condensing } = timeline;
   const { timelineParts, timelineLanes } = coreLimits;
@@ -293,7 +293,7 @@ export function makeRoom({ state: { timeline } }: Turn): void {
   }
 }
 
-/** New places of all lanes, once half of those whose workers are gone, the first to go, are left out. */
+/** Returns new lane indices without the older half of the departed workers, or null if there are none. */
 function keptLanes({ workers, lanes }: Timeline): Int32Array | null {
   const gone = [...workers.values()].filter(({ isGone }) => isGone);
   if (gone.length === 0) return null;

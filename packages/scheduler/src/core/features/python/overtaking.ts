@@ -1,12 +1,12 @@
-// Dask's clients talk to their scheduler over two connections: they ask over one, and tell and are told over
-// the other. What goes over one overtakes what goes over the other, on dask's own scheduler too:
+// Works around races in Dask's client, which uses separate connections for requests and for its stream.
+// Messages on one can overtake those on the other, with Dask's own scheduler too.
 //
-// - They take a task for pending again when they read the answer to retry(). An outcome that they read before
-//   is forgotten, and they would wait for ever. So they are told outcomes again, a little later.
-// - The same data has the same key whenever it is scattered. The release of an earlier future comes after the
-//   request to scatter it anew, and would take the new data away. So it is passed over, and the request
-//   answered only when no such release can come any more. Where it came just before, workers may be about
-//   to free the data, and get the new a little later.
+// - The client resets a future to pending when it reads the reply to retry(). If the new outcome arrived
+//   first, the client would wait forever. So outcomes are sent again a little later.
+// - Equal data always gets the same key. The release of an old future can arrive after a new scatter, and
+//   would delete the new data. So such releases are ignored, and the reply is delayed until none can be in
+//   flight. If the release arrived just before the scatter, the upload is delayed until workers have freed
+//   the old data.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { has } from "../../engine/collections.js";
 import { report } from "../../engine/desires.js";
@@ -16,7 +16,7 @@ import { announce, reply, stimulate, type TurnWith, wakeBy } from "../../engine/
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
-/** Outcomes that a client may have forgotten. */
+/** Retried tasks whose outcomes the client may have discarded. */
 interface Retried {
   readonly client: ClientState;
   readonly tasks: readonly Task[];
@@ -24,7 +24,7 @@ interface Retried {
   pauseMs: number;
 }
 
-/** Data that a client scatters while it still has futures of it, or had until now. */
+/** A scatter of keys that the client still desires, and whose release may be in flight. */
 export interface Renewal {
   readonly client: ClientState;
   readonly keys: readonly TaskKey[];
@@ -39,7 +39,7 @@ interface Answer extends Renewal {
 export interface Overtaking {
   retried: Retried[];
   answers: Answer[];
-  /** When the first of them is due. */
+  /** When the next entry of `retried` or `answers` is due. */
   overtakenMs: number;
 }
 
@@ -57,7 +57,7 @@ export function retry(
   let tasks = [...retryTasks(turn, failed)];
   const client = state.clients.get(id as never);
   if (client !== undefined) {
-    // Dask's clients look each key up among their futures, and raise where they have none.
+    // Dask's client raises an error for any returned key that it has no future for.
     tasks = tasks.filter((task) => has(task.whoWants, client));
     const pauseMs = coreLimits.retoldMs;
     if (client.acme === 0) {
@@ -76,7 +76,7 @@ function dueBy({ state }: Turn, atMs: number): void {
   state.overtakenMs = Math.min(state.overtakenMs, atMs);
 }
 
-/** Tells outcomes again whose time has come; at growing pauses, because nobody says that it was read. */
+/** Resends outcomes with backoff, since they are not acknowledged. Returns false after the last time. */
 function tellRetried(turn: Turn, one: Retried): boolean {
   if (one.atMs > turn.nowMs) return true;
   for (const task of one.tasks) {
@@ -87,7 +87,7 @@ function tellRetried(turn: Turn, one: Retried): boolean {
   return one.pauseMs <= coreLimits.retoldMaxMs;
 }
 
-/** A client puts data into the cluster; undefined if no release of the same can be on its way. */
+/** Starts ignoring releases of keys that are scattered again. Returns undefined if there are none. */
 export function renew(
   turn: Turn,
   client: ClientState | undefined,
@@ -103,7 +103,7 @@ export function renew(
   return { client, keys: wanted, untilMs: turn.nowMs + coreLimits.releaseOnItsWayMs };
 }
 
-/** When data may go to workers: none is to free it as that which a client has just released. */
+/** Returns when workers will have freed the just-released data of these keys, or 0 for no delay. */
 export function freedBy(
   turn: Turn,
   client: ClientState | undefined,
@@ -117,13 +117,13 @@ export function freedBy(
   return freedMs > turn.nowMs ? freedMs : 0;
 }
 
-/** Releases count again. */
+/** Stops ignoring releases of the renewed keys. */
 export function endRenewal({ client, keys }: Renewal): void {
   for (const key of keys) client.renewed?.delete(key);
   if (client.renewed?.size === 0) client.renewed = null;
 }
 
-/** Answers who has put data into the cluster. */
+/** Replies to a scatter. For a renewal, the reply is delayed until the renewal ends. */
 export function answerRenewed(
   turn: Turn,
   requestId: RequestId,

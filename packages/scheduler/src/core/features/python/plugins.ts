@@ -1,6 +1,5 @@
-// Plugins of Python's workers and nannies: pickles that are kept by name and given to whoever
-// registers later. Those that are there are told by the shell, which moves the bytes; nobody here
-// knows what a plugin does. Corresponds to register_worker_plugin and its like in dask's Scheduler.
+// Stores pickled plugins by name, for Python workers and nannies that register later. The shell sends them
+// to those already connected. Corresponds to Dask's register_worker_plugin and related handlers.
 import { refuse, reply, type TurnWith } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
@@ -24,7 +23,7 @@ export function registerPlugin(turn: Turn, requestId: RequestId, request: Regist
     refuse(turn, requestId, tooMany, "MemoryError");
     return;
   }
-  // Never a view into what it was received with.
+  // Copy the bytes, so that the received message is not retained.
   plugins.set(name, plugin.slice());
   reply(turn, requestId, "added");
 }

@@ -1,5 +1,6 @@
-// Which Python worker is best asked a question: one of the client's release with little to do. A worker
-// that runs out of memory is ended with everything it holds, so none gets more than it can take.
+// Chooses the Python worker for a "question" (materializing a graph or planning a shuffle): the least busy
+// one, preferably with the client's Dask version. It must have enough memory, because running out would
+// lose all its results.
 
 import { smallFrameBytes } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";
@@ -9,16 +10,16 @@ import { coreLimits } from "../../limits.js";
 import type { QuestionTask } from "../../outbox.js";
 import { processMemory } from "../data/memory.js";
 
-/** The process beside the scheduler, where a worker could stand. */
+/** Represents the scheduler's Python helper process, in place of a worker. */
 export const helper = "helper";
 
 export interface Asked {
   task: QuestionTask;
-  /** Large buffers of the graph go along: whoever unfolded it first has looked for them. */
+  /** True to include the graph's large buffers, because an earlier attempt needed them. */
   isWhole: boolean;
-  /** Who is at it; null: nobody yet. */
+  /** The process working on the question, or null if it is unassigned. */
   doer: WorkerState | typeof helper | null;
-  /** Workers that could not do it; one that comes back is another one. */
+  /** The workers that failed to answer. A restarted worker counts as a new one. */
   failed: Set<WorkerState>;
 }
 
@@ -27,14 +28,14 @@ interface Candidates {
   readonly workers: ReadonlyMap<string, ReadonlySet<WorkerState>>;
 }
 
-/** What each worker is at that only Python can do. */
+/** The open questions, grouped by the process working on them. */
 type AtWork = ReadonlyMap<unknown, readonly Asked[]>;
 
 function atWork({ open }: Candidates): AtWork {
   return groupBy(open.values(), ({ doer }): unknown => doer);
 }
 
-/** A worker that has not failed at it, of the same dask if there is one. */
+/** Returns the least busy worker that has not failed the question, preferring the client's Dask version. */
 export function leastBusy(questions: Candidates, question: Asked): WorkerState | null {
   const { workers } = questions;
   const wanted = question.task.type === "unfold" ? question.task.dask : null;
@@ -50,7 +51,7 @@ export function leastBusy(questions: Candidates, question: Asked): WorkerState |
   return best;
 }
 
-/** Of a few; who was asked last is looked at last. */
+/** Compares only the first few candidates, which are the least recently asked. */
 function leastBusyOf(
   workers: Iterable<WorkerState>,
   question: Asked,
@@ -74,7 +75,7 @@ function isBusier(one: WorkerState, other: WorkerState, busy: AtWork): boolean {
   return one.processing.size * other.nthreads > other.processing.size * one.nthreads;
 }
 
-/** A worker of the same dask that has nothing to do. */
+/** Returns an idle worker with the same Dask version as `doer`, or null. */
 export function idleBeside(
   questions: Candidates,
   question: Asked,
@@ -85,7 +86,7 @@ export function idleBeside(
   return leastBusyOf(idle, question, atWork(questions));
 }
 
-/** There are workers, and none of them will ever have the memory. */
+/** Checks whether Python workers exist, but all have too low a memory limit for the question. */
 export function isTooLarge(questions: Candidates, question: Asked): boolean {
   const bytes = bytesFor(question);
   for (const workers of questions.workers.values()) {
@@ -97,7 +98,7 @@ export function isTooLarge(questions: Candidates, question: Asked): boolean {
 export const bytesFor = ({ task, isWhole }: Asked): number =>
   task.type === "unfold" ? graphBytes(task.message, isWhole) : 0;
 
-/** Bytes that are sent for it: large buffers of a graph stay here, unless they are asked for. */
+/** Returns the bytes sent to materialize a graph. Large buffers count only with `isWhole`. */
 export function graphBytes({ expr_ser }: UpdateGraph, isWhole = false): number {
   let bytes = 0;
   for (const [at, { byteLength }] of (expr_ser?.frames ?? []).entries()) {
@@ -106,14 +107,14 @@ export function graphBytes({ expr_ser }: UpdateGraph, isWhole = false): number {
   return bytes;
 }
 
-/** Whether a worker has the memory now. Of small graphs nobody notices any. */
+/** Checks whether a worker has enough free memory now. Small graphs always fit. */
 function hasRoom(worker: WorkerState, bytes: number, busy: AtWork): boolean {
   if (bytes <= coreLimits.smallGraphBytes) return true;
   const atHand = (busy.get(worker) ?? []).reduce((sum, question) => sum + bytesFor(question), 0);
   return roomOf(worker) - processMemory(worker).process >= taken(bytes + atHand);
 }
 
-/** Whether it would have the memory if it held nothing. */
+/** Checks whether a worker would have enough memory if it were empty. */
 const couldTake = (worker: WorkerState, bytes: number): boolean =>
   bytes <= coreLimits.smallGraphBytes || roomOf(worker) >= taken(bytes);
 

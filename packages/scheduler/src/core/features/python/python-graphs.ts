@@ -1,6 +1,6 @@
-// Graphs of Python clients: handed out to be unfolded, then applied, a large one part by part. What the
-// annotations of a task ask for is found out here; its run spec nobody here can read. Corresponds to
-// dask's _apply_annotations. Who unfolds a graph is decided in python-work.ts.
+// Sends Dask clients' graphs to Python to be materialized ("unfolded"), and applies the result. Annotations
+// become constraints, priorities and retries, as in Dask's _apply_annotations, while run specs stay opaque.
+// python-work.ts chooses the Python process.
 import {
   type ConstraintSpec,
   fieldLimits,
@@ -29,7 +29,7 @@ import { abandonQuestion, beginQuestion, type Questions } from "./python-work.js
 
 type Turn = TurnWith<{ questions: Questions }>;
 
-/** Hands a graph of Python out to be unfolded, unless that is done. */
+/** Applies a Dask graph if it is already materialized. Otherwise sends it to Python, and waits. */
 export function receivePythonGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
   if (message.unfolded !== undefined) {
     applyPythonGraph(turn, client, message, message.unfolded);
@@ -41,7 +41,7 @@ export function receivePythonGraph(turn: Turn, client: ClientState, message: Upd
   client.pending.unshift({ type: "blocked", by: questionId });
 }
 
-/** A question costs Python more than a small graph does. All together they are a small one still. */
+/** Collects queued graphs to batch with `first`, since a round trip costs more than a small graph. */
 function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
   const behind: UpdateGraph[] = [];
   let bytes = graphBytes(first);
@@ -56,12 +56,12 @@ function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph
   return behind;
 }
 
-/** Nobody wants the graph any more that this client waits for. */
+/** Cancels the materialization that a removed client was waiting for. */
 export function abandonUnfolding(turn: Turn, { pending: [head] }: ClientState): void {
   if (head?.type === "blocked") abandonQuestion(turn, head.by);
 }
 
-/** A graph of Python was unfolded, or could not be; what waits behind it may go on. */
+/** Applies a materialized graph or reports its error, and unblocks the client's queue. */
 export function materialized(
   turn: Turn,
   questionId: number,
@@ -111,12 +111,12 @@ function applyPythonGraph(
     cancelAll(turn, client, message.keys, wanted);
     return;
   }
-  // Its size was not known when its turn came, and others may be unfolded already.
+  // Charge the budget now that the size is known, since more materialized graphs may follow.
   turn.keysLeft -= graph.keys.length * coreLimits.pythonTaskKeys;
   applyPlan(turn, client, message.keys, () => planPythonGraph(graph, isDesired, message));
 }
 
-/** A task that is to be an actor where there are none. */
+/** Returns the key of a JavaScript task that was submitted as an actor, which is unsupported. */
 function jsActorOf(
   { keys, javascript }: UnfoldedGraph,
   { actors }: UpdateGraph,
@@ -128,8 +128,8 @@ function jsActorOf(
 }
 
 /**
- * What of a graph is asked for; null if something of that can never be computed: dask then computes
- * nothing of the graph. Tasks that are known keep what they need, so that nothing of theirs is lost.
+ * Marks a graph's desired tasks. Returns null if one can never be computed, in which case Dask cancels the
+ * whole graph. Existing tasks keep their own dependencies, so they are never considered lost.
  */
 function askedFor(
   { tasks }: EngineState,
@@ -167,7 +167,7 @@ function cancelAll(
   runTransitions(turn);
 }
 
-/** An exception of Python's is what dask's own scheduler would have raised. */
+/** Fails a graph's keys. A Python exception is forwarded, as Dask's scheduler would have raised it. */
 function refusePythonGraph(
   turn: Turn,
   client: ClientState,
@@ -183,17 +183,17 @@ function refusePythonGraph(
   for (const key of keys) toClient(turn, client, { op: "task-erred", key, exception, traceback });
 }
 
-/** What the message said beside the graph. */
+/** The options that accompany a graph in its message. */
 type Wishes = Pick<UpdateGraph, "actors" | "submitting_task" | "user_priority">;
 
-/** What a task asks for. */
+/** The scheduling settings derived from a task's annotations. */
 interface Demands {
   readonly constraint: ConstraintSpec;
-  /** The same for a task that calls JavaScript. */
+  /** The constraint to use instead if the task calls JavaScript. */
   readonly inJs: ConstraintSpec;
   readonly retries: number;
   readonly userPriority: number | undefined;
-  /** As the worker is to see them. */
+  /** The annotations to send to the worker. */
   readonly annotations: Annotations | null;
 }
 
@@ -205,7 +205,7 @@ const none: Demands = {
   annotations: null,
 };
 
-/** The plan of a graph that Python has unfolded. */
+/** Converts a materialized Dask graph to a plan. */
 export function planPythonGraph(
   graph: UnfoldedGraph,
   isDesired: Uint8Array,
@@ -250,7 +250,7 @@ export function planPythonGraph(
   };
 }
 
-/** Gives tasks their run specs. */
+/** Returns a function that links a task to its run spec, given its index in the graph. */
 function specsOf(
   { slabs }: UnfoldedGraph,
   specs: readonly PickledSpecs[],
@@ -279,7 +279,7 @@ function priorityOf(given: number | ReadonlyMap<WireKey, number>, task: Task): n
   return typeof given === "number" ? given : (given.get(task.wire) ?? 0);
 }
 
-/** dask's words for what a task asks for; what it does not know goes to the worker as it is. */
+/** Interprets Dask's scheduling annotations. All annotations also reach the worker unchanged. */
 function demandsOf(given: Annotations): Demands {
   const annotations = plainNumbers(given) as Annotations;
   const workers = annotations.get("workers") ?? annotations.get("restrictions");
@@ -301,13 +301,13 @@ function demandsOf(given: Annotations): Demands {
   };
 }
 
-/** What programs name a language by where the scheduler, dask's own, knows none. */
+/** The resources that select a language on Dask's own scheduler, which has no notion of languages. */
 const languages = new Map([
   ["LANG-js", "js"],
   ["LANG-py", "py"],
 ]);
 
-/** One thread of a language is what every task of it gets, here without asking. */
+/** Converts a language resource to a language. An amount of 1 is dropped, since a thread implies it. */
 function withoutLanguage(asked: unknown): { lang?: string; resources: Map<string, number> } {
   const resources = new Map<string, number>(asked instanceof Map ? asked : []);
   let lang: string | undefined;

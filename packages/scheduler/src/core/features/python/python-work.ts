@@ -1,6 +1,6 @@
-// Who does what only Python can do: a worker of the client's release, or the process beside the
-// scheduler; another one when the first could not, and nobody when all have failed. What is done with
-// the answers is not known here.
+// Assigns "questions": work that only Python can do, namely materializing graphs and planning shuffles.
+// Each goes to a Python worker or to the scheduler's Python helper process. After a failure another process
+// is tried, until none is left.
 
 import { assert } from "@acme/protocol";
 import { formatBytes } from "@acme/runtime/text";
@@ -25,32 +25,31 @@ type Turn = TurnWith<{ questions: Questions }>;
 
 interface Question extends Asked {
   readonly id: number;
-  /** When its doer was asked. */
+  /** When the question was last assigned. */
   askedMs: number;
-  /** How often it was taken from a worker that had fallen silent. */
+  /** How often the question was reassigned from an unresponsive worker. */
   moves: number;
   helperFailures: number;
-  /** When the last one failed. */
+  /** When the latest attempt failed. */
   failedAtMs: number;
-  /** What the last one said. */
   lastError: string;
-  /** When it is given up if nobody comes who could do it; Infinity: it need not wait yet. */
+  /** When to give up waiting for a suitable process. Infinity until the wait begins. */
   giveUpAtMs: number;
 }
 
-/** What is known of the process beside the scheduler. */
+/** The state of the scheduler's Python helper process. */
 class Helper {
-  /** Its executable. */
+  /** The Python executable. */
   name: string;
-  /** It is preferred to workers. */
+  /** True if the helper is preferred to workers. */
   isFirst: boolean;
-  /** Release of its dask; null: not known. */
+  /** The helper's Dask version, or null if unknown. */
   dask: string | null = null;
-  /** It has been asked which dask it has. */
+  /** True while a request for the helper's Dask version is pending. */
   isAsked = false;
-  /** Why it could not say. */
+  /** The error from the last version request, if it failed. */
   problem: string | null = null;
-  /** Not to be asked again before. */
+  /** The earliest time to retry the version request. */
   askAtMs = 0;
 
   constructor(name: string, isFirst: boolean) {
@@ -62,15 +61,15 @@ class Helper {
 export class Questions {
   next = 0;
   open: Map<number, Question> = new Map();
-  /** Those that nobody is at. */
+  /** The unassigned questions. */
   waiting: Set<Question> = new Set();
-  /** When to look at them next, unless something changes before. */
+  /** When to next try to assign the waiting questions, unless workers change first. */
   nextLookMs = 0;
-  /** When to look next whether those who are at one are silent. */
+  /** When to next check for unresponsive workers with an assigned question. */
   nextListenMs = 0;
-  /** Null: there is none. */
+  /** Null if no helper is configured. */
   helper: Helper | null;
-  /** Workers that run Python, by their release of dask; who was asked last stands last. */
+  /** Python workers by Dask version, least recently asked first. */
   workers: Map<string, Set<WorkerState>> = new Map();
 
   constructor(settings: PythonSettings | null) {
@@ -79,14 +78,14 @@ export class Questions {
   }
 }
 
-/** A question that is not done; whoever wanted it is told why. */
+/** A question that could not be answered, with the error to report. */
 interface GivenUp {
   readonly id: number;
   readonly task: QuestionTask;
   readonly error: string;
 }
 
-/** Has something done; returns its number. */
+/** Creates a question, tries to assign it, and returns its id. */
 export function beginQuestion(turn: Turn, task: QuestionTask): number {
   const { questions } = turn.state;
   questions.next += 1;
@@ -108,7 +107,7 @@ export function beginQuestion(turn: Turn, task: QuestionTask): number {
   return question.id;
 }
 
-/** An answer has come; null if nobody waits for it any more. */
+/** Closes a question and returns its task, or null if it was already closed. */
 export function endQuestion(turn: Turn, id: number): QuestionTask | null {
   const { questions } = turn.state;
   const question = questions.open.get(id);
@@ -119,14 +118,14 @@ export function endQuestion(turn: Turn, id: number): QuestionTask | null {
   return question.task;
 }
 
-/** Nobody wants it any more. */
+/** Cancels a question whose answer is no longer needed. */
 export function abandonQuestion(turn: Turn, id: number): void {
   if (endQuestion(turn, id) !== null) turn.out.abandoned.push(id);
 }
 
 type Failed = Extract<FeatureEvent, { type: "question-failed" }>;
 
-/** Whoever was at it could not do it, which says nothing of others. */
+/** Records a failed attempt, and tries another process. */
 export function questionFailed(turn: Turn, { questionId: id, message }: Failed): void {
   const question = turn.state.questions.open.get(id);
   if (question === undefined || question.doer === null) return;
@@ -134,11 +133,11 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
   question.doer = null;
   question.failedAtMs = turn.nowMs;
   question.lastError = message;
-  // One that kills must not do so with each graph before it.
+  // Stop batching these graphs, or one that crashes Python would fail with every graph before it.
   for (const other of goAlone(question)) other.isSuspicious = true;
   if (doer === helper) {
     question.helperFailures += 1;
-    // It has died, perhaps for good.
+    // The helper has died, so check again whether it can start.
     forgetHelper(turn.state.questions.helper);
   } else question.failed.add(doer);
   const name = doer === helper ? turn.state.questions.helper?.name : doer.address;
@@ -149,7 +148,7 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
   if (!assign(turn, question)) letWait(turn, question);
 }
 
-/** It takes more than was sent: large buffers go along from now on. */
+/** Retries a question with the graph's large buffers, which Python turned out to need. */
 export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "questionId">): void {
   const question = turn.state.questions.open.get(id);
   if (question === undefined || question.doer === null) return;
@@ -159,7 +158,7 @@ export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "ques
   if (!assign(turn, question)) letWait(turn, question);
 }
 
-/** @returns the graphs that went along so far */
+/** Removes the batched graphs from a question, and returns them. */
 function goAlone(question: Question): readonly UpdateGraph[] {
   const { task } = question;
   if (task.type !== "unfold") return [];
@@ -167,7 +166,7 @@ function goAlone(question: Question): readonly UpdateGraph[] {
   return task.behind;
 }
 
-/** The process beside the scheduler said which dask it has, or there is no such process. */
+/** Records the helper's Dask version, or why the helper is unavailable. */
 export function helperAnswered(
   turn: Turn,
   { dask, problem }: { dask: string | null; problem: string | null },
@@ -179,11 +178,11 @@ export function helperAnswered(
   questions.nextLookMs = 0;
 }
 
-/** Gives out what waits, when something has changed or its time is up. */
+/** Assigns waiting questions after a change or deadline. Returns those that were given up. */
 export function tendQuestions(turn: Turn): GivenUp[] {
   const { questions } = turn.state;
   const known = questions.helper;
-  // To start it takes a second, which nobody should wait for.
+  // Start a preferred helper in advance, because that takes about a second.
   if (known?.isFirst === true && known.dask === null && known.problem === null) askHelper(turn);
   if (questions.open.size > questions.waiting.size) relieveSilent(turn);
   if (questions.waiting.size === 0) return [];
@@ -210,7 +209,7 @@ export function tendQuestions(turn: Turn): GivenUp[] {
   return givenUp;
 }
 
-/** A task that holds Python's global lock keeps its worker from answering, maybe for hours. */
+/** Reassigns the questions of unresponsive workers. A task that holds the GIL can block one for hours. */
 function relieveSilent(turn: Turn): void {
   const { questions } = turn.state;
   if (turn.nowMs >= questions.nextListenMs) {
@@ -222,7 +221,7 @@ function relieveSilent(turn: Turn): void {
 
 function relieve(turn: Turn, question: Question): void {
   const { doer, askedMs, moves } = question;
-  // Who has no task is silent over the question itself, as any other would be.
+  // A worker without tasks is busy with the question itself, so moving the question would not help.
   if (doer === null || doer === helper || doer.processing.size === 0) return;
   const heartbeats = (turn.nowMs - Math.max(askedMs, doer.lastSeenMs)) / heartbeatMs(turn);
   if (heartbeats < coreLimits.questionHeartbeats || moves >= coreLimits.questionMoves) return;
@@ -241,7 +240,7 @@ export function joinQuestions({ state }: Turn, worker: WorkerState): void {
   getOrInsert(state.questions.workers, release, () => new Set()).add(worker);
 }
 
-/** What it was at is heard of from whoever has asked it. */
+/** Removes a worker from the candidates. The shell reports the failure of its open questions. */
 export function leaveQuestions({ state }: Turn, worker: WorkerState): void {
   const release = worker.versions.dask ?? "";
   const known = state.questions.workers.get(release);
@@ -257,7 +256,7 @@ function letWait(turn: Turn, question: Question): void {
   wakeBy(turn, turn.nowMs);
 }
 
-/** Until when it waits for somebody who could do it. */
+/** Returns the time until which an unassigned question should keep waiting. */
 function waitsUntil(turn: Turn, question: Question): number {
   const known = turn.state.questions.helper;
   if (question.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
@@ -269,12 +268,12 @@ function waitsUntil(turn: Turn, question: Question): number {
     const text = `a Python client's graph is waiting. ${whyNot(turn, question)}`;
     log(turn, { level: "warn", event: "unfold-waits", text });
   }
-  // The process beside the scheduler may be there again before.
+  // Check earlier if the helper is due to be retried before the deadline.
   const isHopeful = known !== null && known.problem !== null && known.askAtMs > turn.nowMs;
   return isHopeful ? Math.min(known.askAtMs, question.giveUpAtMs) : question.giveUpAtMs;
 }
 
-/** Who has died over it is mostly started again; that it has died may be heard of a little later. */
+/** Waits for a crashed worker to restart, or briefly for the news that a failed worker has crashed. */
 function waitsAfterFailure(turn: Turn, question: Question): number {
   const { failed, failedAtMs } = question;
   if (failed.size === 0 || isTooRisky(turn, question)) return turn.nowMs;
@@ -287,14 +286,14 @@ const failuresOf = ({ failed, helperFailures }: Question): number => failed.size
 const mayHelp = ({ task, helperFailures }: Question): boolean =>
   task.type === "unfold" && helperFailures < coreLimits.helperAttempts;
 
-/** Asks whoever is next; false if there is nobody at present. */
+/** Assigns a question to the best available process. Returns false if there is none at present. */
 function assign(turn: Turn, question: Question): boolean {
   const { questions, settings } = turn.state;
   if (settings.python === null) return false;
-  // Whoever else would try may die of it as well, and only a worker has something to lose.
+  // After a worker has failed, prefer the helper, which loses no results if it crashes too.
   const first = questions.helper?.isFirst === true || question.failed.size > 0;
   if (first && helps(turn, question)) return hand(turn, question, helper);
-  // It is worth waiting for whoever was chosen to do this.
+  // Wait for a preferred helper that is still starting.
   if (first && questions.helper?.isAsked && mayHelp(question)) return false;
   const worker = isTooRisky(turn, question) ? null : leastBusy(questions, question);
   if (worker !== null) return hand(turn, question, worker);
@@ -320,7 +319,7 @@ function hand(turn: Turn, question: Question, doer: WorkerState | typeof helper)
   return true;
 }
 
-/** Whether the process beside the scheduler can do it; asks it what it is, if that is not known. */
+/** Checks whether the helper can take a question. Requests its Dask version if that is unknown. */
 function helps(turn: Turn, question: Question): boolean {
   const known = turn.state.questions.helper;
   if (known === null || question.task.type !== "unfold" || !mayHelp(question)) return false;
@@ -378,13 +377,13 @@ function whyNot({ state }: Turn, question: Question): string {
   );
 }
 
-/** A worker was lost over it, and the next might be. */
+/** Checks whether so many workers have failed on a question that no more should be risked. */
 function isTooRisky({ state }: Turn, question: Question): boolean {
   const allowed = Math.max(coreLimits.questionWorkers, state.settings.allowedFailures + 1);
   return question.failed.size >= (isLarge(question) ? 1 : allowed);
 }
 
-/** @throws ProgramError if somebody is at work that is not known, or the other way round */
+/** @throws ProgramError if the questions are inconsistent with the workers or clients */
 export function validateQuestions({ questions, workers, clients }: Turn["state"]): void {
   for (const question of questions.open.values()) {
     const waits = questions.waiting.has(question);

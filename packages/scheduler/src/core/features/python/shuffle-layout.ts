@@ -1,6 +1,6 @@
-// Workers ask for their part of a P2P shuffle. The first one sets off a run: a Python peer opens the
-// spec and says who gets which partition, everybody who asks meanwhile waits. Corresponds to get,
-// get_or_create and _calculate_worker_for of dask's shuffle plugin.
+// Starts P2P shuffles. The first worker request starts a run: a Python worker unpickles the spec and
+// assigns partitions to workers, while further requests wait. Corresponds to get, get_or_create and
+// _calculate_worker_for in Dask's shuffle plugin.
 import {
   type Pickled,
   type PlacedShuffle,
@@ -27,22 +27,22 @@ export interface Shuffle {
   /** Larger than that of every earlier run. */
   runId: number;
   barrier: Task;
-  /** What workers make their part of it from; only Python can read it. */
+  /** The spec from which workers set up their part of the run. Only Python can read it. */
   runSpec: Pickled;
   /** Which worker gets which partition; only Python can read it. */
   workerFor: Uint8Array;
-  /** Who has a part of it, or asked for it. */
+  /** The workers that have a partition, or have requested the spec. */
   participants: Set<WorkerAddress>;
   /** Tasks that were bound to the worker that has their partition. */
   pinned: Set<Task>;
-  /** Bytes that each worker received, as its heartbeats say. */
+  /** The bytes that each worker has received, according to its heartbeats. */
   received: Map<WorkerAddress, number>;
 }
 
-/** A run that a Python peer is asked to lay out, and who waits for it. */
+/** A run whose layout Python is computing, and the requests that wait for it. */
 interface ShufflePlan {
   id: string;
-  /** 0: not asked for yet, a shuffle with the same outputs is being laid out. */
+  /** 0 while the plan waits for the layout of another shuffle with the same outputs. */
   planId: number;
   barrier: Task;
   askers: { requestId: RequestId; worker: WorkerAddress }[];
@@ -54,9 +54,9 @@ export class Shuffles {
   /** Runs that ended in this step; empty between steps. */
   ended: Shuffle[] = [];
   runs = 0;
-  /** Small shuffles side by side begin at different workers. */
+  /** Rotates the worker list, so that concurrent small shuffles start on different workers. */
   shift = 0;
-  /** Where tasks might run before they were bound to the worker that has their partition. */
+  /** The original worker restrictions of tasks that are pinned to their partition's worker. */
   workersBefore: Map<Task, readonly string[] | null> = new Map();
 }
 
@@ -66,7 +66,7 @@ function barrierOf(state: EngineState, id: string): Task | undefined {
   return state.tasks.get(taskKey(prefix + id));
 }
 
-/** The shuffle that a key is the barrier of, or null. */
+/** Returns the shuffle id if the key is that of a barrier task, and null otherwise. */
 export function shuffleOf(key: TaskKey): string | null {
   return key.startsWith(prefix) ? key.slice(prefix.length) : null;
 }
@@ -132,7 +132,7 @@ function handOut(turn: Turn, shuffle: Shuffle, requestId: RequestId, worker: Wor
   reply(turn, requestId, { status: "OK", run_spec: shuffle.runSpec });
 }
 
-/** Asks for the layout, unless that of a shuffle with the same outputs is on its way. */
+/** Requests the layout, unless a shuffle with the same outputs is still being planned. */
 function ask(turn: Turn, plan: ShufflePlan): void {
   const { shuffles } = turn.state;
   const { spec } = plan.barrier;
@@ -167,7 +167,7 @@ function ask(turn: Turn, plan: ShufflePlan): void {
   });
 }
 
-/** Other shuffles whose outputs the same tasks take, as in a join. */
+/** Returns the other shuffles that feed the same output tasks, as in a join. */
 function partnersOf(barrier: Task): Set<string> {
   const partners = new Set<string>();
   const seen = new Set<Task>([barrier]);
@@ -182,7 +182,7 @@ function partnersOf(barrier: Task): Set<string> {
   return partners;
 }
 
-// The barrier and the tasks behind it are restricted to the same workers.
+// The output tasks have the same restrictions as the barrier.
 function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
   const workers = Array.from(validWorkers(state, barrier.constraint), ({ address }) => address);
   const { shuffles } = state;
@@ -191,7 +191,7 @@ function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
   return [...workers.slice(shift), ...workers.slice(0, shift)];
 }
 
-/** A layout arrived, or could not be made. */
+/** Handles Python's reply to a layout request, or its failure. */
 export function shufflePlanned(
   turn: Turn,
   planId: number,
@@ -212,7 +212,7 @@ export function shufflePlanned(
   askWaiting(turn);
 }
 
-/** A worker left while it was given partitions. */
+/** Checks whether a layout uses a worker that has left in the meantime. */
 const isStale = ({ state }: Turn, outcome: PlacedShuffle | { error: string }): boolean =>
   "participants" in outcome &&
   outcome.participants.some((one) => !state.workers.has(one as WorkerAddress));
@@ -242,7 +242,7 @@ function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {
   };
   shuffles.plans.delete(id);
   shuffles.active.set(id, shuffle);
-  // They are tried once only to learn where they belong: none of them is worth holding back.
+  // Never queue output tasks as root tasks: their first attempt only finds out where they must run.
   for (const output of each(barrier.dependents)) output.flags |= flag.neverRoot;
   for (const { requestId, worker } of plan.askers) {
     if (workers.has(worker)) handOut(turn, shuffle, requestId, worker);

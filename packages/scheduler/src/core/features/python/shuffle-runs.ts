@@ -1,7 +1,7 @@
-// A run of a shuffle from its barrier, which every participant has to hear of, to its end: workers drop
-// their parts at once, and what that means for its tasks is settled once per step. If the barrier is still
-// needed the shuffle starts from its inputs, all of it. Corresponds to barrier, transition and
-// _restart_shuffle of dask's shuffle plugin.
+// Manages a P2P shuffle run from its barrier, which is announced to every participant, to its end. When a
+// run ends, workers drop their data immediately, and its tasks are updated later in the step. If the
+// barrier is still needed, the whole shuffle restarts. Corresponds to barrier, transition and
+// _restart_shuffle in Dask's shuffle plugin.
 import { taskKey, type WorkerAddress } from "@acme/protocol";
 import { each, sizeOf } from "../../engine/collections.js";
 import {
@@ -33,20 +33,20 @@ import { type Shuffle, type Shuffles, shuffleOf, turnDown } from "./shuffle-layo
 
 type Turn = TurnWith<{ shuffles: Shuffles } & Parking>;
 
-/** The barrier of a run that is going on has changed its state. */
+/** Ends an active run when its barrier task is released, fails or is forgotten. */
 export function barrierMoved(turn: Turn, barrier: Task, from: TaskStateName): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0) return;
   const to = barrier.state;
   if (to !== "released" && to !== "erred" && to !== "forgotten") return;
-  // Placed anew, which takes nothing from the run.
+  // The barrier is only being placed again, which does not affect the run.
   if (to === "released" && (from === "queued" || from === "no-worker")) return;
   const id = shuffleOf(barrier.key);
   const shuffle = id === null ? undefined : active.get(id);
   if (shuffle?.barrier === barrier) endShuffle(turn, shuffle, "it is over");
 }
 
-/** A worker is gone: every run that it has a part in is over. */
+/** Ends all runs in which a removed worker participated. */
 export function endShufflesOf(turn: Turn, { address }: WorkerState): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0) return;
@@ -106,7 +106,7 @@ function tell(turn: Turn, parked: ParkedBarrier, workers: readonly WorkerAddress
   }
 }
 
-/** A participant has heard of it, or not; `answered`: it answered that it cannot. */
+/** Handles a participant's reply to `shuffle_inputs_done`. An unreachable worker is retried. */
 export function inputsDone(
   turn: Turn,
   parked: ParkedBarrier,
@@ -146,7 +146,7 @@ function end(turn: Turn, parked: ParkedBarrier, why: string): void {
   refuse(turn, parked.requestId, text);
 }
 
-/** Time to call those again who could not be reached. */
+/** Retries the unreachable participants once the delay has passed. */
 export function tendBarrier(turn: Turn, parked: ParkedBarrier): void {
   if (parked.deadlineMs > turn.nowMs) {
     wakeBy(turn, parked.deadlineMs);
@@ -158,7 +158,7 @@ export function tendBarrier(turn: Turn, parked: ParkedBarrier): void {
   tell(turn, parked, again);
 }
 
-/** The run is over: whoever stands at its barrier need not wait. */
+/** Rejects the pending barrier requests of a run that has ended. */
 function refuseBarriers(turn: Turn, { id, runId }: Shuffle): void {
   for (const parked of turn.state.parked.values()) {
     if (parked.kind !== "shuffle-barrier") continue;
@@ -170,7 +170,7 @@ function refuseBarriers(turn: Turn, { id, runId }: Shuffle): void {
 
 type Restrict = Extract<CoreRequest, { op: "shuffle_restrict_task" }>;
 
-/** Binds an output task to the worker that has its partition; it is given back after this. */
+/** Restricts an output task to its partition's worker. Its current worker then reschedules it. */
 export function restrictTask(turn: Turn, requestId: RequestId, request: Restrict): void {
   const { state } = turn;
   const { id, run_id: runId, key, worker } = request;
@@ -192,7 +192,7 @@ export function restrictTask(turn: Turn, requestId: RequestId, request: Restrict
 function pin(turn: Turn, shuffle: Shuffle, task: Task, worker: string): void {
   shuffle.pinned.add(task);
   const { workersBefore } = turn.state.shuffles;
-  // Shuffles with the same outputs agree about where these are.
+  // The task is already pinned. Shuffles that share outputs always agree on the worker.
   if (workersBefore.has(task)) return;
   workersBefore.set(task, task.constraint.spec.workers ?? null);
   setRestrictions(turn, new Map([[task.wire, [worker]]]));
@@ -210,10 +210,10 @@ function unpin(turn: Turn, shuffle: Shuffle): void {
   if (before.size > 0) setRestrictions(turn, before);
 }
 
-/** Once per step, before tasks are placed. */
+/** Cleans up the runs that ended in this step, and restarts those that are still needed. */
 export function finishShuffles(turn: Turn): void {
   const { shuffles } = turn.state;
-  // Starting one again may end another.
+  // Restarting one shuffle may end another.
   while (shuffles.ended.length > 0) {
     const { ended } = shuffles;
     shuffles.ended = [];
@@ -246,8 +246,9 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
 }
 
 /**
- * dask fuses a transfer with what comes before it, and leaves an alias in its place. Only Python can
- * tell an alias; whatever else has that shape is computed once more without need.
+ * Returns the task that an apparent alias refers to, or null. Dask fuses a transfer with its predecessor
+ * and leaves an alias in its place. Only Python can identify aliases, so other tasks of this shape are
+ * recomputed needlessly.
  */
 function behindAlias({ dependencies }: Task): Task | null {
   if (sizeOf(dependencies) !== 1) return null;
@@ -256,7 +257,7 @@ function behindAlias({ dependencies }: Task): Task | null {
   return only.whoWants === null && sizeOf(only.dependents) === 1 ? only : null;
 }
 
-/** Takes the `extensions` of a heartbeat. */
+/** Records shuffle progress from a heartbeat's `extensions`. */
 export function noteProgress(turn: Turn, worker: WorkerState, { extensions }: Heartbeat): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0 || !(extensions instanceof Map)) return;
@@ -278,7 +279,7 @@ export interface ShuffleStatus {
   receivedBytes: number;
 }
 
-/** The shuffles that are going on, so many at most. */
+/** Lists up to `most` active shuffles. */
 export function listShuffles(
   { shuffles }: { readonly shuffles: Shuffles },
   most: number,
@@ -293,7 +294,7 @@ export function listShuffles(
   return listed;
 }
 
-/** Whether a worker has a part of a shuffle: it cannot go without starting that again. */
+/** Checks whether a worker participates in a shuffle, which would restart if the worker left. */
 export function isShuffling(
   { shuffles }: { readonly shuffles: Shuffles },
   worker: WorkerState,

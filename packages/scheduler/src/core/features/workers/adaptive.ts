@@ -1,5 +1,5 @@
-// How many workers the work at hand could use, and which of them could go without loss. Nobody is
-// started or ended here. Corresponds to adaptive_target and workers_to_close of dask's Scheduler.
+// Computes advice for adaptive scaling: how many workers the current workload could use, and which can be
+// closed safely. Corresponds to Dask's adaptive_target and workers_to_close.
 import {
   type ClientToScheduler,
   jobOfWorker,
@@ -16,7 +16,7 @@ import { prefixDurationUs } from "../../policy/estimates.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { isShuffling } from "../python/shuffle-runs.js";
 
-/** What clients say of work that they send bit by bit, by its name; the oldest word first. */
+/** Clients' reports of work that they submit incrementally, by name, oldest first. */
 export type Remaining = Map<
   string,
   { prefix: string; lang: string; tasks: number; slots: number; untilMs: number }
@@ -28,30 +28,30 @@ type State = EngineState & Remembered;
 type Turn = TurnWith<Remembered>;
 type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
 
-/** Workers with the same address, host or name; `job`: that one job or command started. */
+/** How workers are grouped. `job` groups the workers started by one job or command. */
 type WorkerGrouping = "address" | "host" | "name" | "job";
 
 export interface TargetOptions extends OwnWorkers {
-  /** In how much time what is known of now should be done. */
+  /** The time within which the known work should be finished. */
   targetDurationMs?: number | undefined;
   key?: WorkerGrouping | undefined;
-  /** Threads of a worker to come; what is there says it better. */
+  /** The threads per new worker. Ignored once there are workers to take the average from. */
   nthreads?: number | undefined;
 }
 
-/** How many workers there should be. */
+/** Returns the desired number of workers. */
 export function adaptiveTarget(state: State, options: TargetOptions = {}): number {
   const { key, lang, jobs } = options;
   const workers = speaking(staying(state), lang);
   const own = inJobs(workers, jobs);
-  // Twice as many as there are when their memory is filling up.
+  // Double the number of workers if their memory is filling up.
   const forData = isFillingUp(workers) ? own.length + workers.length : 0;
   const target = Math.max(wantedForWork(state, { workers, own }, options), forData);
   if (target >= own.length) return target;
   return own.length - workersToClose(state, { key, lang, jobs }).length;
 }
 
-/** It holds for a short time only: nobody pays for workers whose client has died or hangs. */
+/** Records a client's report. It expires quickly, so that a dead or hung client keeps no workers alive. */
 export function noteRemaining(
   { state, nowMs }: Turn,
   { name, tasks, slots, lang = "js" }: RemainingTasks,
@@ -75,24 +75,24 @@ export function expireRemaining(turn: Turn): void {
   }
 }
 
-/** Why dask's way of grouping workers is not taken. */
+/** The error for Dask's way of grouping workers, which uses a pickled function. */
 export const pickledKey =
   "key is a pickled Python function, which would have to run inside the scheduler, and this one " +
   'runs no Python. Name the grouping instead: key="host", "name" or "job".';
 
 export interface CloseOptions extends OwnWorkers {
-  /** Those that stay have room for so many times the data; default 2 unless `n` or `target`. */
+  /** The required ratio of remaining memory to data. Defaults to 2 unless `n` or `target` is set. */
   memoryRatio?: number | undefined;
-  /** So many workers go, busy or not, ... */
+  /** The number of workers to close, even if they are busy. */
   n?: number | undefined;
-  /** ... or as many as are more than this. */
+  /** The number of workers to keep, as an alternative to `n`. */
   target?: number | undefined;
-  /** So many stay in any case. */
+  /** The minimum number of workers to keep. */
   minimum?: number | undefined;
   key?: WorkerGrouping | undefined;
 }
 
-/** Workers that can go, in groups that go as a whole; the first ones are missed least. */
+/** Returns workers that can be closed, in whole groups, cheapest to close first. */
 export function workersToClose(state: State, options: CloseOptions = {}): WorkerState[] {
   const all = staying(state);
   const workers = speaking(all, options.lang);
@@ -120,11 +120,11 @@ export function workersToClose(state: State, options: CloseOptions = {}): Worker
   return closing;
 }
 
-/** Whoever leaves already is neither counted nor chosen. */
+/** Returns the workers that are not already leaving or retiring. */
 const staying = ({ workers, retiring }: State): WorkerState[] =>
   [...workers.values()].filter((worker) => !worker.leaving && !retiring.has(worker));
 
-/** Undefined stands for any language. */
+/** Checks whether two languages match. Undefined matches any language. */
 const agree = (a: string | undefined, b: string | undefined): boolean => (a ?? b) === (b ?? a);
 
 const speaking = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
@@ -147,7 +147,7 @@ function wantedForWork(
   const threadsForTime = Math.ceil((placed.workUs + waiting.workUs) / targetUs);
   // A few long tasks have no use for many threads.
   const threadsForKnown = Math.min(threadsForTime, waiting.tasks + placed.tasks);
-  // No sum: what clients tell of includes tasks that are here.
+  // Take the maximum, not the sum, because clients' reports include the tasks already submitted.
   const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetUs, lang));
   const threadsEach =
     own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
@@ -155,7 +155,7 @@ function wantedForWork(
   return waiting.tasks > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
 }
 
-/** Judged by one task of each worker, so that not all are looked at. */
+/** Estimates the average slots per task, from a sample of one task per worker. */
 function slotsPerTask(workers: Workers): number {
   const tasks = workers.flatMap(({ processing: [first] }) => first ?? []);
   return tasks.length === 0
@@ -178,7 +178,7 @@ interface Work {
   workUs: number;
 }
 
-/** Of tasks that nobody has yet: from counts that are kept, so that no task is looked at. */
+/** Sums the work of ready, unassigned tasks, using counters instead of visiting each task. */
 function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const prefix of state.prefixes.values()) {
@@ -191,7 +191,7 @@ function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
   return work;
 }
 
-/** Of tasks that workers have. What those of others run needs no worker more. */
+/** Sums the work of assigned tasks, except those already running on other clusters' workers. */
 function placedWork(workers: Workers, own: ReadonlySet<WorkerState>): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const worker of workers) {
@@ -212,15 +212,15 @@ function isFillingUp(workers: Workers): boolean {
 interface Group {
   readonly workers: Workers;
   readonly isBusy: boolean;
-  /** Seconds until it could be gone: its work, and moving what it holds. */
+  /** The seconds needed to finish the group's work and move its data. */
   readonly costS: number;
 }
 
-/** Those that are missed least come first. */
+/** Groups workers, and sorts the groups with the cheapest to close first. */
 function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
   const groups: Group[] = [];
   for (const group of grouped(workers, key)) {
-    // What has seceded may have started the very work that others are needed for.
+    // Keep workers with seceded tasks, which may have submitted the work that other workers are doing.
     if (group.some(({ longRunning }) => longRunning > 0)) continue;
     groups.push({
       workers: group,
@@ -239,7 +239,7 @@ function groupName(worker: WorkerState, key: WorkerGrouping): string {
   return key === "job" ? jobOfWorker(String(worker.name)) : String(worker[key]);
 }
 
-/** What workers may hold in all; one without a limit has room for anything. */
+/** The total memory capacity of a set of workers. It is infinite if any worker has no limit. */
 class Room {
   #limitBytes = 0;
   #unlimited = 0;

@@ -46,7 +46,7 @@ export function restartWorkers(turn: Turn, requestId: RequestId, request: Restar
   for (const worker of [...workers]) replace(turn, parked, worker);
 }
 
-/** One of ours without a nanny is gone for good; of Python's, something else may start it again. */
+/** An acme worker only returns if it has a nanny. A Python worker may also be restarted externally. */
 const comesBack = ({ nanny, acme }: WorkerState): boolean => nanny !== null || acme === 0;
 
 function timeoutMs(seconds = 0): number {
@@ -71,7 +71,7 @@ function forgetEverything(turn: Turn): void {
   runTransitions(turn);
 }
 
-// Their client keeps what it sent and is not acknowledged: it would wait for these graphs for ever.
+// Acknowledges discarded graphs, because their client would otherwise wait for them forever.
 function acknowledgePending(turn: Turn, client: ClientState): void {
   for (const one of client.pending) {
     if (one.type !== "message" || one.message.op !== "update-graph") continue;
@@ -118,7 +118,7 @@ function replace(turn: Turn, parked: ParkedRestart, worker: WorkerState): void {
   parked.leaving.add(worker);
 }
 
-/** The nanny answered, or could not be reached. */
+/** Handles a nanny's reply to `kill`, or the failure to reach it. */
 export function nannyAnswered(
   turn: Turn,
   parked: ParkedRestart,
@@ -149,7 +149,7 @@ export function finishRestarts(turn: Turn): void {
   }
 }
 
-/** True, and refused, if a nanny did not do its part. */
+/** Rejects the restart and returns true if any nanny has timed out. */
 function refuseLate(
   turn: Turn,
   { requestId, outcome, nannies, timeoutMs }: ParkedRestart,
@@ -164,7 +164,7 @@ function refuseLate(
   return true;
 }
 
-/** The time of a restart, which is parked no more, is up. */
+/** Replies to a restart that has timed out. The caller has already unparked it. */
 export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
   const { calls, outcome, nannies, requestId } = parked;
   for (const address of calls.values()) {
@@ -182,7 +182,7 @@ export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
   reply(turn, requestId, outcome);
 }
 
-/** dask's words. */
+/** Returns Dask's message for workers that did not reconnect. */
 function notBack(turn: Turn, { outcome, workersWanted, timeoutMs }: ParkedRestart): string {
   const removed = [...outcome.values()].filter((one) => one === "removed").length;
   const message =

@@ -1,5 +1,5 @@
-// The request that workers leave in good order, and its answer. Corresponds to retire_workers of
-// dask's Scheduler.
+// Handles Dask's retire_workers request, which shuts workers down gracefully and replies when they have
+// left.
 import { flag, isSet, type WorkerState } from "../../engine/model.js";
 import { requestSteal } from "../../engine/steal-requests.js";
 import { announce, refuse, reply, type TurnWith } from "../../engine/turn.js";
@@ -50,8 +50,8 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
 }
 
 /**
- * A worker of dask that is closing begins nothing more, yet keeps what it has. What is stolen for a
- * worker that takes no work is placed anew.
+ * Reclaims unstarted tasks from a closing Dask worker, which would keep them without running them. The
+ * worker is named as its own thief; since it accepts no tasks, they are placed again.
  */
 function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
   for (const task of worker.processing) {
@@ -59,7 +59,7 @@ function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
   }
 }
 
-/** A worker has left in good order, or it is lost, or stays. */
+/** Records the end of a worker's retirement, and replies to the requests that are now complete. */
 export function workerRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
   for (const parked of turn.state.parked.values()) {
     if (parked.kind !== "retire" || !parked.leaving.delete(worker)) continue;
