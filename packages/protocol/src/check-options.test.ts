@@ -18,14 +18,14 @@ test.each([
   ["mem_per_worker", "memPerWorker"],
   ["timeout", "timeoutMs"],
   ["keys", "key"],
-])("%s is probably %s", (name, meant) => {
+])("for %s, suggests %s", (name, meant) => {
   expect(unknownOption({ key: "x", [name]: 1 }, known)).toEqual({
     name,
     why: `there is no such option, perhaps ${meant}; there are ${known.join(", ")}`,
   });
 });
 
-test.each(["x", "security", "toString"])("nothing is like %s", (name) => {
+test.each(["x", "security", "toString"])("suggests nothing for %s", (name) => {
   expect(unknownOption({ [name]: 1 }, known)?.why).toMatch(/^there is no such option; there are n/);
 });
 

@@ -39,7 +39,7 @@ test("isAcmeError narrows by code and knows errors of another realm", () => {
   }
 });
 
-test("program errors are loud", () => {
+test("assertions throw program errors", () => {
   expect(() => assert(0 > 1, "zero is less")).toThrow(new ProgramError("zero is less"));
   expect(() => assertNever({ type: "odd" } as never)).toThrow('{"type":"odd"}');
   expect(() => assertNever(1n as never)).toThrow("1");

@@ -99,7 +99,7 @@ test("a large frame is filled in place, in memory of the allocator's choice", ()
   expect(messages[0]!.map((bytes) => Buffer.compare(bytes, sent.shift()!))).toEqual([0, 0, 0]);
 });
 
-test("nothing is wanted directly while small frames or lengths are due", () => {
+test("want() returns no buffer while small frames or lengths are expected", () => {
   const { parser } = collect();
   expect(parser.want()).toBeUndefined();
   parser.push(streamOf([[new Uint8Array(100)]]).subarray(0, 60));
@@ -154,7 +154,7 @@ test("random bytes never crash the parser", () => {
   );
 });
 
-test("a large payload is no part of what dask reads first", () => {
+test("a large payload is excluded from Dask's first read", () => {
   const frames = [smallFrameBytes + 1, 10, smallFrameBytes, smallFrameBytes + 1, 5];
   const header = frameHeader(frames.map((byteLength) => new Uint8Array(byteLength)));
   const first = 8 * 6 + 2 * smallFrameBytes + 11;

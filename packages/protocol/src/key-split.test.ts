@@ -24,6 +24,6 @@ test.each<[WireKey, string]>([
   [7, "Other"],
   [[], "Other"],
   [[["deep-1"], 2], "deep"],
-])("%s is of %s", (wire, prefix) => {
+])("%s has the prefix %s", (wire, prefix) => {
   expect(keySplit(taskKey(wire))).toBe(prefix);
 });

@@ -80,7 +80,7 @@ describe("Python's equality between kinds of numbers", () => {
 });
 
 test.each([[null], [undefined], [{}], [new Map()], [["x", null]], [() => 1]])(
-  "%s is no key",
+  "%s is not a valid key",
   (value) => {
     expect(() => taskKey(value)).toThrow(expect.objectContaining({ code: "WIRE_FORMAT" }));
   },
@@ -93,7 +93,7 @@ test("tuples nested beyond the limit are refused", () => {
   expect(() => taskKey([nested])).toThrow("keyDepthMax");
 });
 
-test("a string that is no canonical form is a program error", () => {
+test("a non-canonical string causes a program error", () => {
   for (const text of ["\0", "\0q", "\0n1", "\0s9:a", "\0s1:ab", "\0n1;n2;"]) {
     expect(() => wireKey(text as TaskKey)).toThrow(
       expect.objectContaining({ name: "ProgramError" }),
@@ -103,7 +103,7 @@ test("a string that is no canonical form is a program error", () => {
 });
 
 describe("ownKey", () => {
-  test("is the key", () => {
+  test("returns an equal key", () => {
     fc.assert(
       fc.property(key, (wire) => {
         expect(ownKey(taskKey(wire))).toBe(taskKey(wire));
@@ -112,7 +112,7 @@ describe("ownKey", () => {
     expect(ownKey(taskKey(""))).toBe("");
   });
 
-  test("keeps nothing else of the message that the key came in", () => {
+  test("does not retain the message that contained the key", () => {
     setFlagsFromString("--expose-gc");
     const collect: () => void = runInNewContext("gc");
     const kept: TaskKey[] = [];

@@ -10,7 +10,7 @@ import { packDocument } from "./msgpack-writer.js";
 const oracle = new Unpackr({ useRecords: false, int64AsType: "auto" as "bigint" });
 const widths = { 202: 4, 203: 8, 204: 1, 205: 2, 206: 4, 207: 8, 208: 1, 209: 2, 210: 4, 211: 8 };
 
-test("numbers of any bytes in each of their forms are msgpackr's", () => {
+test("all number formats decode as they do in msgpackr", () => {
   const forms = Object.entries(widths).map(([type, width]) => [Number(type), width] as const);
   const sign = fc.constantFrom([0], [0xff], [0, 0x1f], [0, 0x20, 0], [0xff, 0xe0, 0], []);
   const bytes = fc.uint8Array({ minLength: 8, maxLength: 8 });
@@ -34,7 +34,7 @@ test.each([0, 1, 3, 4, 15, 16, 17, 31, 64, 65, 256, 257, 5000])("text of %i lett
   }
 });
 
-test("bytes are copies, also those of a Buffer, whose slices are none", () => {
+test("bytes are copied, even from a Buffer", () => {
   const source = Buffer.from(packDocument([Uint8Array.of(1, 2, 3)]));
   const [bytes] = unpackDocument(source) as [Uint8Array];
   source.fill(0);

@@ -32,7 +32,7 @@ test("it agrees with a full decoding, wherever the field stands", () => {
   );
 });
 
-test("no bytes crash it", () => {
+test("arbitrary bytes do not crash it", () => {
   const mapHead = fc.constantFrom([0x81], [0x8f], [0xde, 0, 9], [0xdf, 255, 255, 255, 255]);
   fc.assert(
     fc.property(mapHead, fc.uint8Array({ maxLength: 80 }), (head, tail) => {

@@ -33,7 +33,7 @@ test("arrays from NumPy", () => {
   expect(decodeNumpy(recorded("serialize_numpy_empty"))).toMatchObject({ shape: [0, 3] });
 });
 
-test("our array has the very bytes of NumPy's", () => {
+test("an encoded array has the same bytes as NumPy's", () => {
   const ours = encodeNumpy(BigInt64Array.of(0n, 1n, 2n, 3n, 4n));
   const theirs = recorded("serialize_numpy");
   expect(encodeMessage({ data: ours }).slice(2)).toEqual(encodeMessage({ data: theirs }).slice(2));
@@ -52,7 +52,7 @@ test.each<[NumpyData, string]>([
   [Uint16Array.of(1), "<u2"],
   [Int8Array.of(-1), "|i1"],
   [Uint8Array.of(1), "|u1"],
-])("%o goes there and back as %s", (data, dtype) => {
+])("%o round-trips as %s", (data, dtype) => {
   const message = decodeMessage(encodeMessage(encodeNumpy(data)));
   const back = decodeNumpy(message as Serialized);
   expect(back).toEqual({ dtype, shape: [data.length], order: "C", data });
@@ -83,7 +83,7 @@ test("big-endian and broadcast arrays are written out", () => {
   expect(wide.data).toEqual(Uint8Array.of(8, 8, 8, 9, 9, 9));
 });
 
-test("what has no typed array, or contradicts itself, is refused", () => {
+test("unsupported dtypes and inconsistent arrays are rejected", () => {
   const eight = new Uint8Array(8);
   const bad: [string, Record<string, unknown>][] = [
     ["complex", { dtype: [0, "<c8"], shape: [1], strides: [8] }],

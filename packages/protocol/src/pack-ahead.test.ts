@@ -21,7 +21,7 @@ const message = (length: number) => ({
 });
 
 describe("long values", () => {
-  it.each([0, 1, 15, 16, 63, 64, 65, 70_000])("are as any other: %i parts", (length) => {
+  it.each([0, 1, 15, 16, 63, 64, 65, 70_000])("encode like ordinary values: %i parts", (length) => {
     const all = numbers(length);
     const plain = {
       id: "s",
@@ -39,7 +39,7 @@ describe("long values", () => {
     }
   });
 
-  it("count for the limits of the message, also when they were written ahead", () => {
+  it("count towards the message limits, even if encoded in advance", () => {
     const half = wireLimits.containersPerDocument / 2;
     const long = () => LongValue.list(Array.from({ length: half / 64 }), () => lists);
     const lists = Array.from({ length: 64 }, () => []);
@@ -48,7 +48,7 @@ describe("long values", () => {
     expect(() => encodeMessage(tooMany)).toThrow(/containersPerDocument/);
   });
 
-  it("may be pairs that are made one by one, the last of a key counts", () => {
+  it("can be lazy pairs, where the last value of a key wins", () => {
     const made: number[] = [];
     const pairs = function* (): Iterable<[string, number]> {
       for (const n of numbers(1_000)) {
@@ -63,7 +63,7 @@ describe("long values", () => {
     expect([map.size, map.get("n0"), map.get("n998")]).toEqual([999, 999, 998]);
   });
 
-  it("may hold payloads, whose frames are the message's", () => {
+  it("can contain payloads, whose frames are added to the message", () => {
     const payload = Serialized.acme([new Uint8Array([7])]);
     const long = LongValue.list(numbers(200), (n) => (n === 150 ? payload : n));
     writeAhead(long);
@@ -72,7 +72,7 @@ describe("long values", () => {
     expect((list[150] as Serialized).frames).toEqual(payload.frames);
   });
 
-  it("are made while others may work, from what there was at first", () => {
+  it("are encoded incrementally from a snapshot", () => {
     const items = numbers(1_000);
     let pauses = 0;
     const long = LongValue.list(items, (n) => [n, pauses]);

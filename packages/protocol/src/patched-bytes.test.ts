@@ -22,7 +22,7 @@ function expectSame(strings: readonly Uint8Array[]): void {
 const text = (value: string): Uint8Array => Buffer.from(value);
 
 describe("patched bytes", () => {
-  it("keeps what strings have in common once", () => {
+  it("stores the common parts of strings once", () => {
     const common = "the body of a function ".repeat(20);
     const strings = Array.from({ length: 1000 }, (_, i) => text(`inc-${i} ${common} (${i})`));
     const kept = packed(strings);
@@ -36,7 +36,7 @@ describe("patched bytes", () => {
     [["", "a", "", "b"]],
     [["same", "same"]],
     [["abcdefgh-abcdefgh-abcdefgh", "Xbcdefgh-abcdefgh-abcdefgX"]],
-  ])("gives back %j", (strings) => {
+  ])("round-trips %j", (strings) => {
     expectSame(strings.map(text));
   });
 
@@ -51,7 +51,7 @@ describe("patched bytes", () => {
     expectSame([long, other, third]);
   });
 
-  it("gives back any strings", () => {
+  it("round-trips arbitrary strings", () => {
     const byte = fc.integer({ min: 0, max: 2 });
     const string = fc.array(byte, { maxLength: 60 }).map((bytes) => Uint8Array.from(bytes));
     fc.assert(fc.property(fc.array(string, { maxLength: 20 }), expectSame));

@@ -25,11 +25,11 @@ it("keeps name, message, code, stack and further fields", () => {
   });
 });
 
-it("tells what was thrown even if it is no error", () => {
+it("encodes a thrown value that is not an Error", () => {
   expect(plainErrorFields(encodePlainError("just text"))?.get("message")).toBe("just text");
 });
 
-it("is made of fields alone where there is no error to throw", () => {
+it("can be created from fields alone", () => {
   expect(plainErrorFields(sent(plainErrorOf({ message: "m", deaths: 4 })))?.get("deaths")).toBe(4);
 });
 

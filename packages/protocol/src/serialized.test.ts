@@ -31,7 +31,7 @@ test("a received header is re-sent as it came and decoded only when asked for", 
   expect(payload.header.get("num-sub-frames")).toBe(1);
 });
 
-test("offsets are given anew on every way out", () => {
+test("frame offsets are recomputed on each encoding", () => {
   const a = Serialized.acme([Uint8Array.of(1), Uint8Array.of(2)]);
   const b = Pickled.of(Uint8Array.of(0x80), [Uint8Array.of(3)]);
   const frames = encodeMessage({ b, list: [a, b] });

@@ -29,7 +29,7 @@ test("split frames are put together", () => {
   expect(Buffer.from(frames[0]!)).toEqual(Buffer.concat([...payload.frames]));
 });
 
-test("zlib is undone by the function handed in, and refused without", () => {
+test("zlib frames need a decompressor, and are rejected without one", () => {
   const payload = recorded("serialize_zlib");
   const [frame] = logicalFrames(payload, inflate);
   expect(frame!.length).toBeGreaterThan(900_000);

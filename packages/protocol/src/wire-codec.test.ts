@@ -113,7 +113,7 @@ describe("an independent msgpack agrees", () => {
   }
 });
 
-describe("whatever has no wire form is refused with its path", () => {
+describe("values that cannot be encoded are rejected with their path", () => {
   const circular: { self?: unknown } = {};
   circular.self = circular;
   const cases: [string, unknown, string][] = [
@@ -191,7 +191,7 @@ test("fields named like parts of objects are fields, and subclasses of Map are m
   expect(Object.hasOwn(Object.prototype, "0")).toBe(false);
 });
 
-test("what is replaced on the way out, keys too, leaves the message as it was", () => {
+test("encoding does not modify the message or its keys", () => {
   const payload = Serialized.acme([]);
   const inner = { n: 2 ** 40, payload, set: new Set([2 ** 41]) };
   const message = new Map<unknown, unknown>([
@@ -220,7 +220,7 @@ test("an object that contains another many times over is refused, not walked for
   expect(() => encodeMessage(doubled)).toThrow(wanted);
 });
 
-test("reading leaves no trace on what is read", () => {
+test("decoding does not modify its input", () => {
   const [document] = encodeMessage({ op: "x" });
   decodeMessage([document!]);
   expect(Object.keys(document!)).toHaveLength(document!.length);
@@ -279,7 +279,7 @@ describe("a hostile document is refused", () => {
     expect(() => decodeMessage([new Uint8Array(1_000_000).fill(0x91)])).toThrow(wanted);
   });
 
-  test("as deep as allowed is read, and one more is not written", () => {
+  test("the maximum depth is decoded, and one level more is not encoded", () => {
     let deep: WireValue = [];
     for (let i = 1; i < wireLimits.nestingDepth; i++) deep = [deep];
     expect(decodeMessage(encodeMessage(deep))).toEqual(deep);
@@ -319,7 +319,7 @@ describe("a hostile placeholder is refused", () => {
   });
 });
 
-describe("no bytes crash the decoder", () => {
+describe("arbitrary bytes do not crash the decoder", () => {
   function decodeOrRefuse(frames: readonly Uint8Array[]): void {
     try {
       const message = decodeMessage(frames);

@@ -32,7 +32,7 @@ it.each([
   expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} .*not supported`));
 });
 
-it("accepts what asks for nothing", () => {
+it("accepts flags that turn unsupported features off", () => {
   parse("--no-jupyter", "--no-show", "--show", "--use-xheaders", "False");
 });
 
@@ -63,7 +63,7 @@ it("turns flags into options", () => {
   });
 });
 
-it("speaks plaintext only when it is told so", () => {
+it("uses plaintext only on request", () => {
   const listen = (...args: string[]) => optionsOf(parse("--port", "0", ...args), warn).listen;
   expect(listen("--insecure")).toEqual(["tcp://127.0.0.1:0"]);
   expect(listen("--insecure", "--host", "0.0.0.0")).toEqual(["tcp://0.0.0.0:0"]);

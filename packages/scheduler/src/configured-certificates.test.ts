@@ -23,7 +23,7 @@ it("are those of the scheduler, whose key may be in the same file", () => {
   });
 });
 
-it("are none where the files name those of clients only, or an authority alone", () => {
+it("are empty if only client certificates or only a CA are configured", () => {
   expect(configured({ ...ca, client: { cert: "/cert.pem" } })).toEqual({});
   expect(configured({ scheduler: { cert: "/cert.pem" } })).toEqual({});
 });

@@ -11,7 +11,7 @@ function configured(scheduler: object, env: Record<string, string> = {}) {
   return { options: configuredSettings(config, (text) => said.push(text)), said };
 }
 
-it("take the place of the scheduler's defaults", () => {
+it("override the scheduler's defaults", () => {
   const { options, said } = configured(
     {
       "allowed-failures": 7,
@@ -49,7 +49,7 @@ it("take the place of the scheduler's defaults", () => {
   expect(said).toEqual([]);
 });
 
-it("are named where they have no effect, unless they are what dask has anyway", () => {
+it("cause a warning if they have no effect and differ from Dask's default", () => {
   const { options, said } = configured({
     preload: ["setup.py"],
     "worker-saturation": 1.1,
@@ -64,7 +64,7 @@ it("are named where they have no effect, unless they are what dask has anyway", 
   ]);
 });
 
-it("count less than what a program says", () => {
+it("are overridden by explicit options", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   for (const name of ["ALLOWED_FAILURES", "IDLE_TIMEOUT", "WORKER_TTL"])
     vi.stubEnv(`DASK_DISTRIBUTED__SCHEDULER__${name}`, "1");

@@ -7,7 +7,7 @@ import { httpLines } from "./cli-flags.js";
 
 const login = `${userInfo().username}@${hostname()}`;
 
-it("tells where the page is, whence the token, and how to tunnel", () => {
+it("prints the dashboard link, how to get the token, and how to tunnel", () => {
   expect(httpLines({ host: "127.0.0.1", port: 8787 }, "analysis")).toEqual([
     "Status page at: http://127.0.0.1:8787/status " +
       `(${commandText("acme")} status analysis prints the link with the token)`,

@@ -28,11 +28,11 @@ it("pairs lists of protocols and ports", () => {
   expect(() => addresses([], ["tcp", "ws"], ["1"])).toThrow(/--protocol and --port/);
 });
 
-it.each(["-1", "65536", "8786x", "1e3", ""])("refuses the port %j by name of the flag", (port) => {
+it.each(["-1", "65536", "8786x", "1e3", ""])("rejects the port %j, naming the flag", (port) => {
   expect(() => addresses([], ["tcp"], [port])).toThrow(/--port/);
 });
 
-it("refuses hosts that are none, and ports that contradict each other", () => {
+it("rejects invalid hosts and conflicting ports", () => {
   expect(() => addresses(["a:b"])).toThrow(/--host/);
   expect(() => addresses(["node1:1"], ["tcp"], ["2"])).toThrow(/different ports/);
   expect(addresses(["node1:2"], ["tcp"], ["2"])).toEqual(["tcp://node1:2"]);

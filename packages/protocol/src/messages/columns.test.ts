@@ -117,13 +117,13 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
   }
   const row = (length: number) => Array.from({ length }, (_, n) => plain(n));
 
-  it("is one message in one frame for a row of like ones", () => {
+  it("combines consecutive similar messages into one frame", () => {
     const folded = columns.fold(row(1_000));
     expect(folded).toMatchObject([{ op: columns.op }]);
     expect(encodeMessage(folded)).toHaveLength(1);
   });
 
-  it("changes nothing of what is read, nor its order", () => {
+  it("preserves the messages and their order", () => {
     const unusual = fc.constantFrom(...changes, { key: ["größe", 1] });
     const rows = fc.array(fc.oneof(fc.constant({}), unusual), { maxLength: 20 });
     const isSame = fc.property(rows, (all) => {
@@ -139,14 +139,14 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
     [{ lengths: [1, 1, 2] }, "3 bytes of values, not 4"],
     [{ lengths: [-1, 2, 2] }, "lengths[0]"],
     [{ values: "abc" }, "Expected bytes"],
-  ])("is refused whole with %j", (change, why) => {
+  ])("is rejected entirely with %j", (change, why) => {
     const [map] = sent([{ ...columns.fold(row(3))[0], ...change }]);
     const messages: object[] = [];
     expect(() => columns.unfold(map!, messages)).toThrow(why);
     expect(messages).toEqual([]);
   });
 
-  it("stands for a limited number of messages", () => {
+  it("expands to a limited number of messages", () => {
     const [map] = sent(columns.fold(row(3)));
     const many = new Array(unfoldedMessagesMax - 2);
     expect(() => columns.unfold(map!, many)).toThrow("unfoldedMessagesMax");

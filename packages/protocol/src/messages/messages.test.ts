@@ -121,13 +121,13 @@ describe("reading", () => {
       { op: "add-keys", keys: [["k".repeat(2 ** 20 + 1)]], stimulus_id: "s" },
       "keyLength at keys[0]",
     ],
-  ])("refuses what is too deep or too long to be remembered: %#", (message, what) => {
+  ])("rejects values that are too deep or too long: %#", (message, what) => {
     const read = () => workerToScheduler.read(throughTheWire(message));
     expect(read).toThrowError(expect.objectContaining({ code: "LIMIT_EXCEEDED" }));
     expect(read).toThrow(what);
   });
 
-  it("takes what may be anything, and nothing for nil", () => {
+  it("accepts any value in an untyped field, and handles nil", () => {
     const event = { op: "log-event", topic: "t", msg: nested(64) };
     expect(workerToScheduler.read(throughTheWire(event))).toMatchObject({ topic: "t" });
     const empty = workerToScheduler.read(throughTheWire({ op: "log-event", topic: "t" }));
@@ -139,7 +139,7 @@ describe("reading", () => {
     expect(() => schedulerToClient.read(throughTheWire(message))).toThrow("a finite number");
   });
 
-  it("tells the shapes of all fields of all ops", () => {
+  it("exposes the field shapes of all ops", () => {
     expect(workerToScheduler.shapes.get("add-keys")).toEqual({
       keys: { type: "list", of: { type: "key" } },
       stimulus_id: { type: "text" },
@@ -147,12 +147,12 @@ describe("reading", () => {
     expect([...clientToScheduler.shapes.keys()]).toEqual(clientToScheduler.ops);
   });
 
-  it("gives the name of an op that it does not know", () => {
+  it("returns the name of an unknown op", () => {
     const map = throughTheWire({ op: "from-the-future", x: 1 });
     expect(nannyRequest.read(map)).toEqual({ op: null, name: "from-the-future" });
   });
 
-  it("refuses what is no message at all", () => {
+  it("rejects values that are not messages", () => {
     for (const value of [null, 5, "OK", [], new Map()]) {
       expect(() => workerToScheduler.read(value)).toThrowError(
         expect.objectContaining({ code: "WIRE_FORMAT" }),

@@ -13,7 +13,7 @@ import { newOutbox } from "./outbox.js";
 
 const newTurn = () => new Turn(newState({ id: "Scheduler-1" }), newOutbox(), 1_000);
 
-it("holds so many bytes of metadata, and those there are can still be changed", () => {
+it("limits the size of metadata, but still allows changing existing entries", () => {
   const { state } = newTurn();
   const most = coreLimits.metadataBytes;
   expect(setMetadata(state, ["a"], new Uint8Array(most / 2))).toBeNull();
@@ -24,7 +24,7 @@ it("holds so many bytes of metadata, and those there are can still be changed", 
   expect(setMetadata(state, deep, 1)).toContain("keys");
 });
 
-it("gives back dictionaries with all keys that Python has, and refuses others", () => {
+it("round-trips dictionaries with any Python key, and rejects other keys", () => {
   const { state } = newTurn();
   const odd = new Map([["a", new Map([[new Map(), 1]])]]);
   expect(setMetadata(state, ["job"], odd)).toContain("no such dictionary");
@@ -41,7 +41,7 @@ it("gives back dictionaries with all keys that Python has, and refuses others", 
   expect(getMetadata(state, ["job"])).toEqual(new Map([...given, [true, "one"]]));
 });
 
-it("gives back what overwritten metadata took, also that of dictionaries given whole", () => {
+it("frees the space of overwritten metadata, including whole dictionaries", () => {
   const { state } = newTurn();
   expect(setMetadata(state, ["job"], "done")).toBeNull();
   const before = state.metadataBytes;
@@ -55,7 +55,7 @@ it("gives back what overwritten metadata took, also that of dictionaries given w
   expect(state.metadataBytes).toBe(before);
 });
 
-it("forgets the oldest topics and events, and what is too big to keep still reaches listeners", () => {
+it("evicts the oldest topics and events, and still forwards oversized events", () => {
   const turn = newTurn();
   const { topics } = turn.state;
   for (let i = 0; i < 3 * coreLimits.topics; i++) logEvent(turn, `topic-${i}`, "x");
@@ -84,7 +84,7 @@ it("forgets the oldest topics and events, and what is too big to keep still reac
   expect(turn.out.links.get(7 as never)).toHaveLength(1);
 });
 
-it("lets clients subscribe to so many topics in all", () => {
+it("limits the total number of subscribed topics", () => {
   const turn = newTurn();
   const client = new ClientState(clientId("c1"));
   for (let i = 0; i < coreLimits.topics + 10; i++) subscribe(turn, client, `topic-${i}`);
@@ -92,7 +92,7 @@ it("lets clients subscribe to so many topics in all", () => {
   expect(turn.out.log.map(({ event }) => event)).toContain("too-many-topics");
 });
 
-it("takes away what a dropped client held, though it is not looked for at each step", () => {
+it("releases a disconnected client's keys without checking in every step", () => {
   const commands = [
     "worker w1",
     "client c1",

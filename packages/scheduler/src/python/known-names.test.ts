@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { unfoldLimits } from "./limits.js";
 import { KnownNames } from "./python-graphs.js";
 
-it("knows what it learned", () => {
+it("remembers learned names", () => {
   const known = new KnownNames();
   const names = new Set(["operator:add", "numpy:dtype"]);
   expect(known.knows(names)).toBe(false);
@@ -12,7 +12,7 @@ it("knows what it learned", () => {
   expect(known.knows(new Set(["operator:add", "mine:f"]))).toBe(false);
 });
 
-it("begins anew when there are too many", () => {
+it("clears the cache when it is full", () => {
   const known = new KnownNames();
   const one = new Set(["operator:add"]);
   known.learn(one);

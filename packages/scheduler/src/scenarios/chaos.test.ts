@@ -92,7 +92,7 @@ describe("chaos", () => {
     run(seed);
   });
 
-  it("says the same twice", () => {
+  it("is deterministic", () => {
     expect(run(7).history).toEqual(run(7).history);
   });
 });

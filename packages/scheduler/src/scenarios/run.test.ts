@@ -24,7 +24,7 @@ describe("scenarios", () => {
     else expect(text).toBe(recorded);
   });
 
-  it("take every edge of the task machine", () => {
+  it("cover every task state transition", () => {
     const missing: string[] = [];
     for (const from of stateNames) {
       for (const to of transitionTable[from]) {
@@ -34,7 +34,7 @@ describe("scenarios", () => {
     expect(missing).toEqual([]);
   });
 
-  it("say the same when played twice", () => {
+  it("are deterministic", () => {
     for (const name of files) {
       const text = readFileSync(new URL(name, folder), "utf8");
       expect(play(text).text).toBe(play(text).text);

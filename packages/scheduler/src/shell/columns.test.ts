@@ -9,7 +9,7 @@ import { startScheduler } from "./scheduler-server.js";
 it.each([
   [{ columns: true }, "keys-in-memory"],
   [{}, "key-in-memory"],
-])("a client that registers with %j is told by %s", async (wish, op) => {
+])("a client that registers with %j receives %s", async (wish, op) => {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   onTestFinished(() => scheduler.close());
   await startFakeWorker(scheduler.address, "w");
@@ -37,7 +37,7 @@ it.each([
 it.each([
   [{ columns: true }, "compute-tasks"],
   [{}, "compute-task"],
-])("a worker that registers with %j is told by %s", async (wish, op) => {
+])("a worker that registers with %j receives %s", async (wish, op) => {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   onTestFinished(() => scheduler.close());
   const connection = await connect(scheduler.address);

@@ -5,7 +5,7 @@ import { dumpLines } from "./dump-file.js";
 
 const keys = Array.from({ length: 2_000 }, (_, i) => `task-${i}`);
 
-it("writes an entry of each section in a line, a few at a time", async () => {
+it("writes one line per entry, in chunks", async () => {
   const dump = {
     scheduler: {
       id: "Scheduler-1",

@@ -58,7 +58,7 @@ function options(holders: Record<string, WorkerAddress[]>, signal?: AbortSignal)
   };
 }
 
-it("asks another holder when one is gone or has it no more, and reports those", async () => {
+it("tries another holder, and reports those that failed or lack the key", async () => {
   const empty = await holder([]);
   const full = await holder(["a"]);
   const found = await gather(keysOf("a", "a"), options({ a: [gone, empty, full] }));
@@ -70,7 +70,7 @@ it("asks another holder when one is gone or has it no more, and reports those", 
   ]);
 });
 
-it("waits for a busy holder and never reports it as without the value", async () => {
+it("waits for a busy holder, and never reports its replica as missing", async () => {
   const busy = await holder(["a"], 5);
   const found = await gather(keysOf("a"), options({ a: [busy] }));
   expect(found.values.size).toBe(1);
@@ -96,7 +96,7 @@ it("spreads keys over holders, with a bound on each message", async () => {
   expect(asked.map((batch) => batch.length)).toEqual([2, 2, 2, 2]);
 });
 
-it("asks one worker for one message after another, none of them too large for it", async () => {
+it("sends a worker one request at a time, each of limited size", async () => {
   const asked: string[][] = [];
   const keys = ["a", "b", "c", "d", "e"];
   const only = await holder([...keys, "large"], 0, asked);
@@ -108,7 +108,7 @@ it("asks one worker for one message after another, none of them too large for it
   expect(asked).toEqual([["a", "b"], ["c", "d"], ["e"], ["large"]]);
 });
 
-it("stops asking when nobody waits any more", async () => {
+it("stops when the request is aborted", async () => {
   const asked: string[][] = [];
   const busy = await holder(["a"], 1e9, asked);
   const stop = new AbortController();

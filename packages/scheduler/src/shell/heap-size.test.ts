@@ -4,7 +4,7 @@ import { schedulerHeapMb } from "./scheduler-host.js";
 
 const GiB = 2 ** 30;
 
-it("takes half of what there is", () => {
+it("uses half of the available memory", () => {
   expect(schedulerHeapMb(64 * GiB)).toBe(32 * 1024);
   expect(schedulerHeapMb(4 * GiB)).toBe(2 * 1024);
   expect(schedulerHeapMb(GiB / 4)).toBe(512);

@@ -68,7 +68,7 @@ it.each([
   "/metrics",
   "/nowhere",
   "//health",
-])("shows %s to nobody without the token, and says what to do", async (path) => {
+])("denies %s without the token, and explains how to get it", async (path) => {
   await withScheduler("127.0.0.1:0", async (url) => {
     const cookie = `acme-00000000=${token}`;
     const attempts = [{}, { authorization: "Bearer wrong" }, { authorization: token }, { cookie }];
@@ -83,7 +83,7 @@ it.each([
   });
 });
 
-it("takes the token once from the address, and a cookie from then on", async () => {
+it("exchanges a token in the URL for a cookie", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {
     const program = await fetch(`${url}/status?token=${token}`);
     expect([program.status, program.redirected]).toEqual([200, false]);
@@ -109,7 +109,7 @@ it("takes the token once from the address, and a cookie from then on", async () 
   });
 });
 
-it("answers programs that put a page behind the whole link", async () => {
+it("accepts a path appended to the whole link", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {
     const counts = await fetch(`${url}/status?token=${token}/json/counts.json`);
     expect(await counts.json()).toMatchObject({ workers: 0 });
@@ -118,7 +118,7 @@ it("answers programs that put a page behind the whole link", async () => {
   });
 });
 
-it("lets no cookie of an earlier scheduler in, and replaces it", async () => {
+it("rejects and replaces the cookie of an earlier scheduler", async () => {
   const cookies: string[] = [];
   for (const _ of ["earlier", "later"]) {
     await withScheduler("127.0.0.1:0", async (url) => {
@@ -133,7 +133,7 @@ it("lets no cookie of an earlier scheduler in, and replaces it", async () => {
   expect(names[0]).toBe(names[1]);
 });
 
-it("never sends anybody elsewhere", async () => {
+it("never redirects to another site", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {
     for (const path of ["//example.org/", "/\\example.org", "/nowhere", "/"]) {
       const entry = await fetch(`${url}${path}?token=${token}`, browser);
@@ -154,7 +154,7 @@ it("refuses other methods and pages", async () => {
   });
 });
 
-it("answers only under names of its own machine", async () => {
+it("accepts only this machine's host names", async () => {
   await withScheduler("127.0.0.1:0", async (_, port) => {
     for (const host of [
       "localhost",
@@ -172,7 +172,7 @@ it("answers only under names of its own machine", async () => {
   });
 });
 
-it("lets no other site use what it answers", async () => {
+it("prevents cross-site use of its responses", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {
     for (const path of ["/health", "/status", "/status.json"]) {
       const { headers } = await fetch(url + path, { headers: bearer });
@@ -193,7 +193,7 @@ it("bounds the headers it reads", async () => {
   });
 });
 
-it("makes a token of its own when it gets none", async () => {
+it("generates a token if none is given", async () => {
   const scheduler = await startScheduler({ httpAddress: "127.0.0.1:0", logLevel: "silent" });
   const url = `http://127.0.0.1:${scheduler.httpPort}/status.json`;
   expect(scheduler.httpToken).toMatch(/^[\w-]{43}$/);
@@ -213,7 +213,7 @@ it("takes a free port when the one asked for is taken", async () => {
   other.close();
 });
 
-it("reads addresses as people write them", () => {
+it("parses the usual address formats", () => {
   expect(parseHttpAddress(":8787")).toEqual({ host: "0.0.0.0", port: 8787 });
   expect(parseHttpAddress("8787")).toEqual({ host: "127.0.0.1", port: 8787 });
   expect(parseHttpAddress("[::1]:0")).toEqual({ host: "::1", port: 0 });
@@ -232,7 +232,7 @@ it("leaves nothing open when it cannot start", async () => {
   await expect(start).rejects.toMatchObject({ code: "HTTP_LISTEN_FAILED", portTaken: false });
 });
 
-it("answers beside as many idle connections as anybody opens", async () => {
+it("keeps responding despite any number of idle connections", async () => {
   await withScheduler("127.0.0.1:0", async (url, port) => {
     const idle = Array.from({ length: shellLimits.httpConnections + 40 }, () =>
       connect(port, "127.0.0.1"),
@@ -252,7 +252,7 @@ it("answers beside as many idle connections as anybody opens", async () => {
   });
 });
 
-it("answers what has to be put together first, and says what is wrong with a question", async () => {
+it("serves computed pages, and explains invalid queries", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {
     const get = async (path: string) => {
       const answer = await fetch(url + path, { headers: bearer });

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { watchIdleness } from "./idle-watch.js";
 import { startScheduler } from "./scheduler-server.js";
 
-it("waits for the work that is left, then for the whole time", async () => {
+it("waits for the remaining work, then for the full timeout", async () => {
   const startedMs = performance.now();
   const endsMs = await new Promise<number>((resolve) => {
     watchIdleness({
@@ -16,7 +16,7 @@ it("waits for the work that is left, then for the whole time", async () => {
   expect(endsMs).toBeGreaterThanOrEqual(245);
 });
 
-it("looks soon enough, also when the time is longer than a timer can wait", () => {
+it("checks in time even if the timeout exceeds the range of a timer", () => {
   const stop = watchIdleness({
     idleTimeoutMs: 1e12,
     activity: () => 0,

@@ -20,7 +20,7 @@ function slowReply(onLast = () => {}): LongValue {
 }
 
 describe("long replies", () => {
-  it("are made few at a time, in the order of the requests", async () => {
+  it("are built a few at a time, in request order", async () => {
     const made: number[] = [];
     let done = 0;
     const replies = Array.from({ length: 8 }, (_, i) => {
@@ -38,7 +38,7 @@ describe("long replies", () => {
     expect(made).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
   });
 
-  it("are not made once nobody waits, nor when making fails; others go on", async () => {
+  it("are dropped on cancellation or failure, without blocking others", async () => {
     const gone = new AbortController();
     const fail = () => {
       throw new Error("no such worker");

@@ -22,6 +22,6 @@ it("merges", () => {
   expect(f?.get("children")).toEqual(new Map([["g", tree("g", 1)]]));
 });
 
-it("is an empty tree for nobody", () => {
+it("returns an empty tree if there are no profiles", () => {
   expect(mergeProfiles([])).toEqual(noProfile());
 });

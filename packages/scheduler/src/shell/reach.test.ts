@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { expect, it } from "vitest";
 import { whyUnreachable } from "./links.js";
 
-it("reaches a port whose program does nothing, and not one without a program", async () => {
+it("reaches a port with an unresponsive listener, but not a closed port", async () => {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };
@@ -12,6 +12,6 @@ it("reaches a port whose program does nothing, and not one without a program", a
   expect(await whyUnreachable(`tls://127.0.0.1:${port}`)).toMatch(/ECONNREFUSED/);
 });
 
-it("says nothing of workers in this process", async () => {
+it("does not probe in-process workers", async () => {
   expect(await whyUnreachable("inproc://1/2")).toBeNull();
 });

@@ -24,7 +24,7 @@ async function pageOf(state: ReturnType<typeof after>, startMs = 0) {
   return { recording, page: await reportInSteps(recording) };
 }
 
-it("carries what happened, as data that ends nowhere but at its end", async () => {
+it("embeds the recording as data that cannot close its script element", async () => {
   const { recording, page } = await pageAbout([
     "worker w1\nclient c1",
     "graph c1 inc-1 inc-2",
@@ -57,13 +57,13 @@ it("allows its own script and style, and nothing from elsewhere", async () => {
   expect(page).not.toMatch(/<script[^>]* src=|<link[^>]*stylesheet/);
 });
 
-it("leaves out what had failed before", async () => {
+it("omits failures from before the recording", async () => {
   const before = ["worker w1\nclient c1", "graph c1 inc-1", "err w1 inc-1"];
   const { recording } = await pageAbout(before, 1e15);
   expect([recording.failures, recording.tasks]).toMatchObject([{ count: 0, failures: [] }, []]);
 });
 
-it("lets others have their turn between the failed tasks that it tells of", async () => {
+it("yields to the event loop between failed tasks", async () => {
   const keys = Array.from({ length: 50 }, (_, i) => `inc-${i}`);
   const begin = ["worker w1 threads=50\nclient c1", `graph c1 ${keys.join(" ")}`];
   const state = after([...begin, keys.map((key) => `err w1 ${key}`).join("\n")]);

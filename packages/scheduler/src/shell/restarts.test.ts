@@ -4,14 +4,14 @@ import { Restarts, restartLimits } from "./restarts.js";
 
 const { restarts, withinMs, apartMs } = restartLimits;
 
-it("starts it again at once, and keeps starts apart that follow each other", () => {
+it("restarts at once, but spaces out consecutive restarts", () => {
   const starts = new Restarts();
   expect(starts.next(1_000)).toBe(0);
   expect(starts.next(1_000 + apartMs / 2)).toBe(apartMs / 2);
   expect(starts.next(1_000 + 3 * apartMs)).toBe(0);
 });
 
-it("gives up a scheduler that dies all the time, and never one that dies now and then", () => {
+it("gives up after frequent crashes, but not after occasional ones", () => {
   const hasty = new Restarts();
   for (let death = 0; death < restarts; death++) expect(hasty.next(death * 1_000)).not.toBeNull();
   expect(hasty.next(restarts * 1_000)).toBeNull();

@@ -14,7 +14,7 @@ it.each([
   await scheduler.close();
 });
 
-it("follows dask's settings, as every scheduler does that a program starts", async () => {
+it("applies Dask's configuration to a hosted scheduler", async () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__IDLE_TIMEOUT", "50ms");
   vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__PRELOAD", "setup.py");

@@ -52,7 +52,7 @@ const ops = (message: unknown): unknown[] =>
 const workers = async () =>
   ((await pool.call(scheduler.address, { op: "ncores" })) as Map<string, number>).size;
 
-it("tells in a few words which workers there are, and nothing twice", async () => {
+it("summarizes the workers, and omits them if nothing has changed", async () => {
   await quietWorker("one", "tcp://127.0.0.1:11");
   const sights = async (version?: string) => {
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
@@ -66,7 +66,7 @@ it("tells in a few words which workers there are, and nothing twice", async () =
   expect((await sights(first.version)).workers).toHaveLength(2);
 });
 
-it("tells an adaptive cluster what it wants, in dask's words", async () => {
+it("answers an adaptive cluster's queries in Dask's format", async () => {
   await quietWorker("7_0-0");
   await quietWorker("7_0-10");
   const ask = (request: object) => pool.call(scheduler.address, request as never);
@@ -128,7 +128,7 @@ it("tells a peer about an op that does not exist", async () => {
   await expect(call).rejects.toMatchObject({ code: "RPC_FAILED" });
 });
 
-it("ends in order after a scatter with a timeout that is none", async () => {
+it("shuts down cleanly after a scatter with an invalid timeout", async () => {
   const data = new Map([["a", Serialized.acme([])]]);
   const request = { op: "scatter", data, client: "c", timeout: "soon" };
   const call = pool.call(scheduler.address, request as never);
@@ -139,13 +139,13 @@ it("ends in order after a scatter with a timeout that is none", async () => {
   await new Promise((resolve) => setImmediate(resolve));
 });
 
-it("gives versions in dask's shape, and its time, from which a difference of clocks is seen", async () => {
+it("reports versions in Dask's format, and its time for detecting clock skew", async () => {
   const reply = (await pool.call(scheduler.address, { op: "versions" })) as Map<string, unknown>;
   expect([...reply.keys()]).toEqual(["host", "packages", "time"]);
   expect(Math.abs((reply.get("time") as number) - Date.now() / 1000)).toBeLessThan(10);
 });
 
-it("reports what a broadcast could not reach as it was asked to", async () => {
+it("reports unreachable broadcast recipients according to on_error", async () => {
   await quietWorker("one", "tcp://127.0.0.1:1");
   const request = { op: "broadcast", msg: { op: "identity" } };
   const ask = (fields: object) => pool.call(scheduler.address, { ...request, ...fields } as never);
@@ -155,7 +155,7 @@ it("reports what a broadcast could not reach as it was asked to", async () => {
   expect(await ask({ nanny: true })).toEqual(new Map());
 });
 
-it("gives the words of a worker that fails at a broadcast, and none of its own", async () => {
+it("forwards a worker's broadcast error text unchanged", async () => {
   const failing = await listen("tcp://127.0.0.1:0", {
     onConnection: (connection) => {
       const fail = () => {
@@ -175,7 +175,7 @@ it("gives the words of a worker that fails at a broadcast, and none of its own",
   expect([...returned.values()]).toEqual([words]);
 });
 
-it("ends on `terminate` though connections are open, and takes its workers along", async () => {
+it("shuts down with its workers on `terminate`, despite open connections", async () => {
   const { connection } = await quietWorker("one");
   const idle: Connection = await connect(scheduler.address);
   expect(await pool.call(scheduler.address, { op: "terminate" })).toBe("OK");
@@ -187,7 +187,7 @@ it("ends on `terminate` though connections are open, and takes its workers along
   await expect(connect(scheduler.address)).rejects.toMatchObject({ code: "CONNECT_FAILED" });
 });
 
-it("tells our clients that it ends, and only lets go of Python's, which then seek it again", async () => {
+it("notifies acme clients of shutdown, and only disconnects Python clients", async () => {
   const client = async (acme: number | undefined) => {
     const connection = await connect(scheduler.address);
     const versions = { host: {}, packages: {} };

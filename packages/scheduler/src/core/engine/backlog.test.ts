@@ -107,7 +107,7 @@ it("a graph larger than a step is applied in parts, and computes nothing twice",
   expect(state.tasks.size).toBe(0);
 });
 
-it("what a client says next waits behind its graph, and a release is spread as well", () => {
+it("later messages wait behind a client's graph, and releases are split too", () => {
   const { state, told, say, figures, reset } = play();
   const keys = Array.from({ length: 100 }, (_, i) => `f-${i}`);
   say(
@@ -146,7 +146,7 @@ it("cancels many keys in pieces, beginning with those that would run last", () =
   expect(figures().steps).toBeGreaterThanOrEqual(10);
 });
 
-it("a client that goes in the middle takes everything with it, in pieces", () => {
+it("a client that disconnects midway has its tasks released in parts", () => {
   const { state, run, say, figures, reset } = play();
   const messages = [update(graphOf(100, 30, [99]), 0), { op: "close-client" as const }];
   say(update(graphOf(100, 100, "all"), 0));
@@ -162,7 +162,7 @@ it("a client that goes in the middle takes everything with it, in pieces", () =>
   expect(figures().most).toBeLessThanOrEqual(3 * keysPerStep);
 });
 
-it("a restart takes what waits along, and says so to whoever sent it", () => {
+it("a restart discards queued graphs, and notifies their client", () => {
   const { state, told, run } = play();
   const messages = [update(graphOf(100, 30, [99, 71])), update(graphOf(5, 5, [4]), 1)];
   run(

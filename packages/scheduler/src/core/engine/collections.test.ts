@@ -34,7 +34,7 @@ describe("relations", () => {
     );
   });
 
-  it("give some items in a row, from any place on", () => {
+  it("return consecutive items from any starting index", () => {
     const items = Array.from({ length: 20 }, (_, id) => ({ id }));
     const relationOf = (count: number) =>
       items.slice(0, count).reduce<Relation<{ id: number }>>(added, null);

@@ -32,7 +32,7 @@ function cluster() {
 
 const users = Array.from({ length: 40 }, (_, i) => `use-${i}(x-${i})`).join(" ");
 
-it("has the oldest large templates forgotten, and no small one", () => {
+it("evicts the oldest large templates, and keeps small ones", () => {
   const { run, templates } = cluster();
   run("first template=small:100");
   for (const round of [1, 2, 3, 4]) run(`round${round}[3] template=t${round}:2000000`);
@@ -41,7 +41,7 @@ it("has the oldest large templates forgotten, and no small one", () => {
   expect(templates()).toEqual(["small", "t4", "t1"]);
 });
 
-it("keeps a template of any size while small ones come", () => {
+it("keeps a template of any size when small ones are added", () => {
   const { run, templates } = cluster();
   run("a template=model:20000000");
   run("b template=small:100");
@@ -69,7 +69,7 @@ it.each([
   expect(run(`${users} item=${bytes}`)).toEqual({ ended: 40, most });
 });
 
-it("does the same with those that have waited for a worker", () => {
+it("applies the same limits to tasks that waited for a worker", () => {
   const { run, say, finish } = cluster();
   run("x[40]");
   say("status w paused");
@@ -81,7 +81,7 @@ it("does the same with those that have waited for a worker", () => {
 it.each([
   [1_000, 2],
   [1_000_000, 0],
-])("sends of a chain with arguments of %i bytes %i tasks ahead", (bytes, ahead) => {
+])("with arguments of %i bytes, sends %i tasks of a chain ahead", (bytes, ahead) => {
   const { world, say } = cluster();
   say(`graph c a b(a) c(b) item=${bytes}`);
   expect(world.state.ahead.size).toBe(ahead);

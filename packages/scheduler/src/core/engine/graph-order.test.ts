@@ -26,12 +26,12 @@ describe("staticOrder", () => {
     expect(sequence([[], [], [0], [1]])).toEqual([0, 2, 1, 3]);
   });
 
-  it("begins with what was given first, though what follows from it was given last", () => {
+  it("starts with the first submitted task, even if its dependents come last", () => {
     // a0 a1, c2 c3 on their own, b4(a0) b5(a1)
     expect(sequence([[], [], [], [], [0], [1]])).toEqual([0, 4, 1, 5, 2, 3]);
   });
 
-  it("finishes all that needs a result before it begins another", () => {
+  it("finishes a result's dependents before computing another result", () => {
     // a0 a1, b2(a0) b3(a1) b4(a0)
     expect(sequence([[], [], [0], [1], [0]])).toEqual([0, 2, 4, 1, 3]);
   });
@@ -46,11 +46,11 @@ describe("staticOrder", () => {
     expect(sequence([[], [], [], [], [1, 2, 3], [0, 4]])[0]).toBe(1);
   });
 
-  it("finds a circle", () => {
+  it("detects a cycle", () => {
     expect(staticOrder(2, rowsOf([[1], [0]]))).toBeNull();
   });
 
-  it("ignores what lies outside the graph", () => {
+  it("ignores external dependencies", () => {
     expect(sequence([[7], [0, 9]])).toEqual([0, 1]);
   });
 

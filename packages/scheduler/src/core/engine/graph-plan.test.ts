@@ -107,7 +107,7 @@ function randomGraph(seed: number, externals: TaskKey[] = []): UnfoldedGraph {
   };
 }
 
-it("comes to the same in parts as at once", () => {
+it("has the same result whether applied in parts or at once", () => {
   for (let seed = 1; seed <= 40; seed++) {
     const graph = randomGraph(seed);
     const wanted = graph.keys.filter((_, i) => i % 11 === seed % 11);
@@ -120,7 +120,7 @@ it("comes to the same in parts as at once", () => {
   }
 });
 
-it("keeps what was there before until the last part has it", () => {
+it("keeps existing dependencies alive until the last part is applied", () => {
   const world = new World(7);
   const given = { ...randomGraph(3), externals: [] };
   const inputs = given.keys.map((one) => `in-${one}` as TaskKey);
@@ -141,7 +141,7 @@ it("keeps what was there before until the last part has it", () => {
   expect(graph.keys.every((one) => world.state.tasks.get(one) !== undefined)).toBe(true);
 });
 
-it("cancels all that was asked for if anything of it is lost, as dask does", () => {
+it("cancels all desired keys if any is lost, as Dask does", () => {
   for (const most of [7, 1_000]) {
     const world = new World(most);
     const graph = randomGraph(5, ["gone" as TaskKey]);

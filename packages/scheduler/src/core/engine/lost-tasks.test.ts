@@ -15,7 +15,7 @@ function rowsOf(lists: readonly (readonly number[])[]): DependencyRows {
 
 const none = () => false;
 
-it("follows what is missing to all that need it, and stops at tasks that are known", () => {
+it("marks all dependents of a missing key, and stops at existing tasks", () => {
   const plan = { keys: named(5), externals: named(1, "x"), rows: rowsOf([[1], [5], [0], [2], []]) };
   expect(lostTasks(plan, none)).toEqual(Uint8Array.of(1, 1, 1, 1, 0));
   expect(lostTasks(plan, (key) => key === "k0")).toEqual(Uint8Array.of(0, 1, 0, 0, 0));
@@ -23,7 +23,7 @@ it("follows what is missing to all that need it, and stops at tasks that are kno
   expect(lostTasks({ ...plan, rows: null }, none)).toBeNull();
 });
 
-it("takes a chain that is given from its end as easily as any", () => {
+it("handles a chain in reverse order efficiently", () => {
   // One pass for each link of this chain would outlast the test.
   const count = 200_000;
   const lists = Array.from({ length: count }, (_, i) => [i + 1]);

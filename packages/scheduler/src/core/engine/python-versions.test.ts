@@ -55,23 +55,23 @@ it.each(["2022.12.1", "2025.3.0"])("a client of dask %s is refused with the reas
   expect(answer(fresh(), client({ dask })).error).toContain(`dask ${dask}, whose graphs`);
 });
 
-it("so is a worker", () => {
+it("a worker with an old Dask is rejected too", () => {
   const { status, message } = answer(fresh(), worker({ dask: "2024.1.0" }));
   expect(status).toBe("error");
   expect(message).toContain("Install a newer dask");
 });
 
-it.each(["2025.4.0", "2026.8.0", "2026.8.0+5.gabc", "unknown"])("dask %s is let in", (dask) => {
+it.each(["2025.4.0", "2026.8.0", "2026.8.0+5.gabc", "unknown"])("Dask %s is accepted", (dask) => {
   expect(answer(fresh(), client({ dask }))).toEqual({ op: "stream-start" });
 });
 
-it("peers with the same packages hear nothing", () => {
+it("peers with the same packages get no warning", () => {
   const state = fresh();
   expect(answer(state, worker({ dask: "2026.8.0", lz4: null })).warning).toBeUndefined();
   expect(answer(state, client({ dask: "2026.8.0", lz4: null })).warning).toBeUndefined();
 });
 
-it("packages that differ are told in dask's table", () => {
+it("package mismatches are reported in Dask's table", () => {
   const state = fresh();
   answer(state, worker({ dask: "2026.8.0", numpy: "2.1" }));
   const { warning } = answer(state, client({ dask: "2026.7.0", numpy: "2.1", lz4: null }));

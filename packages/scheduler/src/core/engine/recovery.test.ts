@@ -100,7 +100,7 @@ const update = (keys: string[], more = {}) => ({
 });
 const stateOf = (key: string) => state.tasks.get(key as TaskKey)?.state;
 
-test("what a worker holds is not computed again, also if the client comes first", () => {
+test("a worker's results are not recomputed, even if the client connects first", () => {
   expect(after(0, client(1), says(1, update(["a", "b", "c"], { again: true }))).ops).toEqual([]);
   expect(after(500, worker(2, { b: 8 })).ops).toEqual([]);
   const { said, ops } = after(coreLimits.settleMs - 500);
@@ -109,7 +109,7 @@ test("what a worker holds is not computed again, also if the client comes first"
   expect([stateOf("a"), stateOf("b"), stateOf("c")]).toEqual(["released", "memory", "processing"]);
 });
 
-test("nobody waits any more once all workers of before are there", () => {
+test("clients stop waiting once all previous workers have reconnected", () => {
   after(0, client(1), says(1, update(["a", "b"], { again: true })));
   expect(after(200, worker(2, {}, "server-2", 2)).ops).toEqual([]);
   const { said } = after(200, worker(3, { a: 8 }, "server-3", 2));
@@ -117,14 +117,14 @@ test("nobody waits any more once all workers of before are there", () => {
   expect(computed).toMatchObject([[3, "compute-task", { key: "b" }]]);
 });
 
-test("a fresh cluster never waits, nor does one for a worker that comes back", () => {
+test("neither a new cluster nor a reconnecting worker makes clients wait", () => {
   after(0, worker(2), client(1));
   expect(after(0, says(1, update(["a"]))).ops).toContain("2 compute-task");
   after(0, worker(3, { x: 8 }, "server-2"));
   expect(after(0, says(1, update(["b"], { sequence: 1 }))).ops).toContain("1 graph-received");
 });
 
-test("the value of a new graph is computed, whatever had its key before", () => {
+test("a new graph is computed even if an old result has the same key", () => {
   after(0, worker(2, { a: 8 }), client(1));
   after(coreLimits.settleMs);
   const { ops } = after(0, says(1, update(["a"])));
@@ -132,7 +132,7 @@ test("the value of a new graph is computed, whatever had its key before", () => 
   expect(ops.indexOf("2 free-keys")).toBeLessThan(ops.indexOf("2 compute-task"));
 });
 
-test("what runs meanwhile goes on, and is there if it ends before anybody asks", () => {
+test("a running task continues, and its result is kept until it is requested", () => {
   const { registration, ...event } = worker(2, {}, "server-2", 1);
   const running = new Map([
     ["a", 7],
@@ -170,7 +170,7 @@ const asksAgain = (keys: string[]) => [client(1), says(1, update(keys, { again: 
 const toWorker = ({ said }: ReturnType<typeof after>) =>
   said.filter(([link, op]) => link === 2 && op !== "task-template").map(([, , message]) => message);
 
-test("a run counts that ends while the order to go on with it is on its way", () => {
+test("accepts a run that ends while its reassignment is in transit", () => {
   after(0, running(2));
   const order = { op: "compute-task", key: "a", run_id: 7 };
   expect(toWorker(after(0, ...asksAgain(["a"])))).toMatchObject([order]);
@@ -180,14 +180,14 @@ test("a run counts that ends while the order to go on with it is on its way", ()
   expect(stateOf("a")).toBe("memory");
 });
 
-test("a run counts that ends between a registration and its answer", () => {
+test("accepts a run that ends between a registration and its reply", () => {
   after(0, running(2));
   expect(after(0, tells(2, { op: "add-keys", keys: ["a"] })).ops).toEqual([]);
   const order = { op: "compute-task", key: "a", run_id: 7 };
   expect(toWorker(after(0, ...asksAgain(["a"])))).toMatchObject([order]);
 });
 
-test("a run counts that ends while its task waits for the worker to accept work", () => {
+test("accepts a run that ends before its worker is ready for work", () => {
   after(0, ...asksAgain(["a"]));
   after(coreLimits.settleMs);
   after(0, running(2, { status: "init" }));
@@ -196,7 +196,7 @@ test("a run counts that ends while its task waits for the worker to accept work"
   expect(toWorker(after(0, accepts))).toMatchObject([{ op: "compute-task", run_id: 7 }]);
 });
 
-test("such a result is dropped if its task is not sent in time", () => {
+test("an early result is dropped if its task is not assigned in time", () => {
   after(0, ...asksAgain(["a"]));
   after(coreLimits.settleMs);
   after(0, running(2, { status: "paused" }), ends(2, "a", 7));
@@ -204,7 +204,7 @@ test("such a result is dropped if its task is not sent in time", () => {
   expect(dropped).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
 });
 
-test("a run counts as well that ends while its worker comes back to the same scheduler", () => {
+test("accepts a run that ends while its worker reconnects to the same scheduler", () => {
   after(0, worker(2), client(1));
   const [order] = toWorker(after(0, says(1, update(["a"]))));
   const { run_id } = order as { run_id: number };
@@ -214,7 +214,7 @@ test("a run counts as well that ends while its worker comes back to the same sch
   expect(after(0, ends(2, "a", run_id)).ops).toEqual(["1 key-in-memory"]);
 });
 
-test("a result that ended early is not that of a new graph with its key", () => {
+test("an early result is not used for a new graph with the same key", () => {
   after(0, running(2), ends(2, "a", 7), client(1));
   expect(toWorker(after(0, says(1, update(["a"]))))).toMatchObject([
     { op: "free-keys", keys: ["a"] },
@@ -222,13 +222,13 @@ test("a result that ended early is not that of a new graph with its key", () => 
   ]);
 });
 
-test("runs that nobody has asked for are dropped in one message", () => {
+test("unclaimed runs are dropped in one message", () => {
   const runs = new Map(Object.entries({ a: 7, b: 8 }));
   after(0, running(2, { running: runs }));
   expect(toWorker(after(coreLimits.formerRunsMs))).toMatchObject([{ keys: ["a", "b"] }]);
 });
 
-test("a run's result stays that has become a copy of what another worker brought", () => {
+test("keeps a run's result that has become a replica of another worker's", () => {
   after(0, running(2), worker(3, { a: 8 }), ...asksAgain(["a"]));
   after(0, tells(2, { op: "add-keys", keys: ["a"] }));
   expect(stateOf("a")).toBe("memory");
@@ -241,7 +241,7 @@ test("a run is dropped at once if its task is under way elsewhere", () => {
   expect(told).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
 });
 
-test("a run that fails before its task is sent is made again, under a new run id", () => {
+test("a run that fails before its assignment is repeated with a new run id", () => {
   after(0, running(2));
   const failure = { op: "task-erred", key: "a", run_id: 7, exception: Serialized.acme([]) };
   expect(after(0, tells(2, failure)).ops).toEqual(["2 free-keys"]);
@@ -256,7 +256,7 @@ test("a worker of an earlier release drops its run first, and gets a new run id"
   expect(second).toMatchObject({ op: "compute-task", run_id: expect.not.toBeOneOf([7]) });
 });
 
-test("data that no graph makes is there for whoever names it", () => {
+test("recovered data without a graph is available to clients that name it", () => {
   after(0, worker(2, { data: 8, more: 8 }), client(1));
   const needs = { ...update([]), graph: graph(["a"], ["data"]) };
   after(0, says(1, needs, { op: "client-desires-keys", keys: ["a", "more"], all: true }));
@@ -269,7 +269,7 @@ test("data that no graph makes is there for whoever names it", () => {
   expect(said.filter(([, op]) => op === "cancelled-keys")).toEqual([]);
 });
 
-test("what has failed is not run again, and fails what needs it", () => {
+test("a failed task is not run again, and its dependents fail", () => {
   const failure = { exception: Serialized.acme([]), traceback: null };
   const graphs = update(["a", "b"], { again: true, failed: new Map([[0, failure]]) });
   after(
@@ -327,7 +327,7 @@ test("a failure that a client hands back keeps its message, for Python clients t
   });
 });
 
-test("workers drop what nobody has asked for in time", () => {
+test("workers drop results that no client requests in time", () => {
   expect(after(0, worker(2, { a: 8 })).wakeAtMs).toBeLessThanOrEqual(startedMs + 60_000);
   expect(after(coreLimits.heldValuesMs).ops).toEqual(["2 free-keys"]);
   expect(state.recovery.held.size).toBe(0);

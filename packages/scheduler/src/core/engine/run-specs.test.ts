@@ -26,20 +26,20 @@ describe.each([
     return [0, 1, 2].filter((item) => spec.buffersAt(item) !== undefined);
   }
 
-  it("keep the arrays of all that are wanted", () => {
+  it("keep the arrays of all desired tasks", () => {
     expect(arraysAfter("graph c a kept b")).toEqual([0, 1, 2]);
   });
 
-  it("keep none of forgotten tasks", () => {
+  it("drop the arrays of forgotten tasks", () => {
     expect(arraysAfter("graph c a kept b", "release c a b")).toEqual([1]);
   });
 
-  it("keep none of tasks that were known before, or that nobody needs", () => {
+  it("drop the arrays of existing or unneeded tasks", () => {
     expect(arraysAfter("graph c data", "graph c data kept(data) b want=kept")).toEqual([1]);
   });
 });
 
-it.each([false, true])("compacts bytes as tasks go and changes none (patched: %s)", (isPatched) => {
+it.each([false, true])("compacts items without changing them (patched: %s)", (isPatched) => {
   const [count, size] = [64, 2_000];
   const cut = (all: Uint8Array, item: number) => all.subarray(item * size, (item + 1) * size);
   // The first tenth of each item is its own.

@@ -73,7 +73,7 @@ const replyOf = (out: Outbox, index = 0) => {
 const warnings = (out: Outbox) =>
   out.log.flatMap(({ event, text }) => (event === "versions-differ" ? [text] : []));
 
-it("says nothing when all run the same, or another patch of Node", () => {
+it("does not warn about equal versions, or another Node patch release", () => {
   const state = fresh();
   const out = told(state, worker("a"), worker("b", { node: "20.20.0" }), client());
   expect(out.replies.map((_, i) => replyOf(out, i).warning)).toEqual([
@@ -95,14 +95,14 @@ it("refuses another protocol, naming both releases, and closes the connection", 
   expect([state.workers.size, state.clients.size]).toEqual([0, 0]);
 });
 
-it("lets peers in that speak dask's protocol alone, whatever they run", () => {
+it("accepts Dask peers regardless of their versions", () => {
   const state = fresh();
   const out = told(state, worker("py", { protocol: 0, node: "1" }), client({ protocol: 0 }));
   expect([state.workers.size, state.clients.size]).toEqual([1, 1]);
   expect(replyOf(out, 0).warning).toBeUndefined();
 });
 
-it("warns each worker of its own, and the log once for all that differ alike", () => {
+it("warns every mismatched worker, but logs each mismatch once", () => {
   const state = fresh();
   const node = { node: "22.1.0" };
   const out = told(state, worker("a", node), worker("b", node), worker("c", { acme: "0.2.0" }));

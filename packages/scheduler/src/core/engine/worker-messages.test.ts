@@ -19,7 +19,7 @@ function silentWorkers() {
   return { state, at };
 }
 
-it("looks for the machine of each silent worker once, and again after as long", () => {
+it("probes each silent worker's machine once per interval", () => {
   const { at } = silentWorkers();
   expect(at(silentMs - 1).probes).toEqual([]);
   expect(at(silentMs + 1).probes).toHaveLength(2);
@@ -27,7 +27,7 @@ it("looks for the machine of each silent worker once, and again after as long", 
   expect(at(2 * silentMs + 2).probes).toHaveLength(2);
 });
 
-it("looks for a crowd of silent workers in parts, and forgets none", () => {
+it("probes many silent workers in batches, and misses none", () => {
   const { probesAtOnce, probePauseMs } = coreLimits;
   const text = Array.from({ length: probesAtOnce + 7 }, (_, i) => `worker w${i}\n----\n`);
   const { state, nowMs } = play(text.join("\n")).world;
@@ -41,7 +41,7 @@ it("looks for a crowd of silent workers in parts, and forgets none", () => {
   expect(new Set(parts.flat()).size).toBe(probesAtOnce + 7);
 });
 
-it("removes a worker that nobody can reach, and says why", () => {
+it("removes an unreachable worker, and reports why", () => {
   const { state, at } = silentWorkers();
   const [first] = at(silentMs + 1).probes;
   if (first === undefined) throw new Error("nobody is silent");
@@ -52,7 +52,7 @@ it("removes a worker that nobody can reach, and says why", () => {
   expect(out.log.map(({ text }) => text).join()).toContain("cannot be reached: no way");
 });
 
-it("keeps one that was heard of while it was looked for", () => {
+it("keeps a worker that sent a message during its probe", () => {
   const { state, at } = silentWorkers();
   const [first] = at(silentMs + 1).probes;
   if (first === undefined) throw new Error("nobody is silent");
@@ -69,7 +69,7 @@ it("keeps one that was heard of while it was looked for", () => {
   expect(state.workers.has(address)).toBe(true);
 });
 
-it("has a silent worker of Python replaced by its nanny", () => {
+it("asks the nanny to replace a silent Python worker", () => {
   const text = ["worker w1 python nanny=tcp://n1:1", "worker w2 python"];
   const { state, nowMs } = play(text.map((one) => `${one}\n----\n`).join("\n")).world;
   const out = newOutbox();

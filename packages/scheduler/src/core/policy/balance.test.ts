@@ -30,7 +30,7 @@ describe.each([
     return { time, moved: movedBytes / block, held: peakBytes / block / kind.threads };
   }
 
-  it("shares out short tasks by the long ones that follow", () => {
+  it("balances short tasks by the cost of their long dependents", () => {
     const { time, moved, held } = run((add) =>
       times(count, () => add("fit", 100, 0, add("load", 1, block, add("name", 0)))),
     );
@@ -39,7 +39,7 @@ describe.each([
     expect(held).toBeLessThan(4);
   });
 
-  it("sees what follows through a fork and a join", () => {
+  it("estimates downstream work through a fork and a join", () => {
     const { time, moved } = run((add) =>
       times(count, () => {
         const name = add("name", 0);
@@ -50,7 +50,7 @@ describe.each([
     expect(moved).toBeLessThan(count / 10);
   });
 
-  it("takes over short tasks when what follows turns out to be long", () => {
+  it("steals short tasks when their dependents turn out to be long", () => {
     const { time } = run((add) =>
       times(2 * count, (i) => add("fit", i < count ? 0 : 80, 0, add("name", 0))),
     );
@@ -67,7 +67,7 @@ describe.each([
     expect(held).toBeLessThan(4);
   });
 
-  it("holds no short tasks back for what lies behind a barrier", () => {
+  it("does not throttle short tasks because of work behind a barrier", () => {
     const graph = (isUsedAgain: boolean) => (add: Add) => {
       const parts = times(5 * count, () => add("part", 0.5));
       const mean = add("mean", 0, 0, ...parts);
@@ -84,11 +84,11 @@ describe("a map whose tasks have all been tiny so far", () => {
     return timedRun(tasks, { workers: 4 }, { f: 0.01 }).tookMs;
   };
 
-  it("has all tasks taken from behind a long one, not a few now and then", () => {
+  it("has all tasks behind a long task stolen at once", () => {
     expect(tookMs((i) => (i === 0 || i === 120 ? 5_000 : 0))).toBeLessThan(5_300);
   });
 
-  it("is shared out if some take longer, though none is ever overdue", () => {
+  it("is rebalanced if some tasks take longer, even if none is overdue", () => {
     expect(tookMs((i) => (i < 125 && i % 10 === 0 ? 80 : 0))).toBeLessThan(600);
   });
 });

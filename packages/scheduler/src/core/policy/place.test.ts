@@ -31,7 +31,7 @@ it("sends a worker 40 ms of tasks", () => {
   expect(firstShares({ workers: 1, keys: named("f", 100), expectedMs: { f: 2 } })).toEqual([20]);
 });
 
-it("gives every worker its share of a few, and of those that take longer", () => {
+it("gives every worker a fair share of a few tasks, and of longer tasks", () => {
   const few = { workers, keys: named("f", 200), expectedMs: { f: 0.01 } };
   expect(firstShares(few)).toHaveLength(workers);
   const longer = firstShares({ workers, keys: named("f", 1_000), expectedMs: { f: 16 } });
@@ -39,7 +39,7 @@ it("gives every worker its share of a few, and of those that take longer", () =>
   expect(Math.max(...longer)).toBeLessThanOrEqual(3);
 });
 
-it("puts no longer task behind short ones while workers are idle", () => {
+it("does not queue a longer task behind short ones while workers are idle", () => {
   const tasks = Array.from({ length: 500 }, (_, i) =>
     i % 2 === 0 ? { name: "f", ms: 0.01 } : { name: "g", ms: 20 },
   );

@@ -52,7 +52,7 @@ it.each([
   [2, 2],
   [4, 8],
   [50, 4],
-])("makes all inputs of a sum on one of %i workers, %i at a time", (workers, size) => {
+])("computes all inputs of a sum on one of %i workers, %i at a time", (workers, size) => {
   const { say, finish, split, ranOn } = cluster(workers);
   const count = 3 * workers;
   say(`graph c load[${count * size}] ${sums(count, size)}`);
@@ -110,7 +110,7 @@ it("gives a worker an urgent task before its siblings", () => {
   expect(at("w0")).toEqual(["urgent"]);
 });
 
-it("gives others what a stuck worker was to get", () => {
+it("reassigns the tasks queued for a stuck worker", () => {
   const { say, at, round, names, ranOn } = cluster(2);
   say(`graph c load[640] ${sums(20, 32)}`);
   const others = names.filter((name) => !at(name).includes("load-0"));
@@ -118,7 +118,7 @@ it("gives others what a stuck worker was to get", () => {
   expect(named("load", 640).filter((key) => !ranOn.has(key))).toEqual(["load-0"]);
 });
 
-it("computes all that is wanted while workers leave, and sums are dropped or put off", () => {
+it("completes while workers leave and sums are released or postponed", () => {
   const mishap = fc.tuple(
     fc.constantFrom("round", "round", "round", "lose", "release", "postpone"),
     fc.nat(11),

@@ -9,7 +9,7 @@ import { dequeue, enqueue, peek, reorder, sortedTasks } from "./ready-queue.js";
 const group = new TaskGroup("g", new TaskPrefix("g"));
 const state = new EngineState({ id: "Scheduler-1" });
 
-it("orders by user priority, then by order, and skips what has left", () => {
+it("orders by user priority, then by order, and skips removed tasks", () => {
   const edit = fc.record({
     action: fc.constantFrom("add", "add", "leave", "take", "reorder"),
     at: fc.nat(19),
@@ -47,7 +47,7 @@ it("orders by user priority, then by order, and skips what has left", () => {
 });
 
 // A list of levels takes more than a minute for this.
-it("takes a priority for each of very many tasks", () => {
+it("handles very many distinct priorities", () => {
   const constraint = new Constraint("c", {}, new Buckets());
   const count = 300_000;
   for (let i = 0; i < count; i++) {

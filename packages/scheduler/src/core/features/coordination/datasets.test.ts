@@ -26,7 +26,7 @@ const put = (uid: string, names: (string | [string, number])[], keys: string[][]
 const flush = (uid: string) => ({ op: "publish_flush_batched_send" as const, uid });
 const get = (...names: (string | [string, number])[]) => ({ op: "publish_get" as const, names });
 
-it("publishes after what its client sent before, whichever comes first", () => {
+it("publishes after the client's earlier messages, in either arrival order", () => {
   const w = world();
   const early = w.ask(put("u1", ["a"]));
   expect([w.reply(early), w.answer({ op: "publish_list" })]).toEqual([undefined, []]);
@@ -61,7 +61,7 @@ it("keeps keys alive until it is deleted or replaced", () => {
   expect([w.has("y"), w.state.extensions.heldBytes]).toEqual([false, 0]);
 });
 
-it("lists names of all kinds as Python sorts their text, and takes none twice", () => {
+it("lists names of all types in Python's order, and rejects duplicates", () => {
   const w = world();
   for (const uid of ["u1", "u2"]) w.say("c1", flush(uid));
   w.ask(put("u1", ["b", ["t", 1], "a"]));
@@ -69,7 +69,7 @@ it("lists names of all kinds as Python sorts their text, and takes none twice", 
   expect(w.answer(put("u2", ["a"]))).toBe("KeyError: Dataset a already exists");
 });
 
-it("does not wait for the mark of a client that is gone", () => {
+it("does not wait for the flush marker of a removed client", () => {
   const w = world();
   const mine = w.ask(put("u1", ["a"]));
   const stranger = w.ask({ ...put("u2", ["b"]), client: "nobody" });
@@ -82,7 +82,7 @@ it("does not wait for the mark of a client that is gone", () => {
   expect([waiting.size, flushing.size, flushed.size]).toEqual([0, 0, 0]);
 });
 
-it("lets one request wait for a mark", () => {
+it("lets only one request wait for each flush marker", () => {
   const w = world();
   const first = w.ask(put("u1", ["a"]));
   expect(w.answer(put("u1", ["b"]))).toMatch(/^ValueError/);

@@ -5,7 +5,7 @@ import { ExtensionWorld } from "../../../fixtures/extension-world.js";
 const of = <O extends "event_set" | "event_clear" | "event_is_set">(op: O) => ({ op, name: "e" });
 const wait = { op: "event_wait" as const, name: "e" };
 
-it("wakes all who wait, and is true until it is cleared", () => {
+it("wakes all waiters, and stays set until it is cleared", () => {
   const w = new ExtensionWorld();
   const waiting = [w.ask(wait), w.ask({ ...wait, timeout: 10 })];
   expect(w.answer(of("event_is_set"))).toBe(false);
@@ -16,7 +16,7 @@ it("wakes all who wait, and is true until it is cleared", () => {
   expect(w.state.extensions.flags.size).toBe(0);
 });
 
-it("answers false when it was not set in time, and drops what nobody waits for", () => {
+it("returns false on timeout, and removes unused events", () => {
   const w = new ExtensionWorld();
   const late = w.ask({ ...wait, timeout: 1.5 });
   expect(w.answer({ ...wait, timeout: 0 })).toBe(false);
@@ -31,7 +31,7 @@ it("answers false when it was not set in time, and drops what nobody waits for",
   expect(w.state.extensions.flags.size).toBe(0);
 });
 
-it("takes names of any kind that Python hashes", () => {
+it("accepts any hashable Python value as a name", () => {
   const w = new ExtensionWorld();
   w.ask({ op: "event_set", name: ["e", 1] });
   expect(w.answer({ op: "event_is_set", name: ["e", 1n] })).toBe(true);

@@ -14,7 +14,7 @@ const acquire = (
 });
 const release = (id: string) => ({ op: "multi_lock_release" as const, id });
 
-it("goes on when all locks are free", () => {
+it("acquires once all locks are free", () => {
   const w = new ExtensionWorld();
   expect(w.answer(acquire("a", ["x", "y"]))).toBe(true);
   const b = w.ask(acquire("b", ["y", "z"]));
@@ -28,7 +28,7 @@ it("goes on when all locks are free", () => {
   expect(w.state.extensions.locks.size + w.state.extensions.lockHolders.size).toBe(0);
 });
 
-it("goes on with as many as it needs", () => {
+it("acquires once enough locks are free", () => {
   const w = new ExtensionWorld();
   w.ask(acquire("a", ["x"]));
   w.ask(acquire("b", ["y"]));
@@ -43,7 +43,7 @@ it("goes on with as many as it needs", () => {
   expect(w.state.extensions.locks.size).toBe(0);
 });
 
-it("leaves all lines when its time is up or its connection is gone", () => {
+it("leaves all wait queues on timeout or disconnect", () => {
   const w = new ExtensionWorld();
   w.ask(acquire("a", ["x"]));
   expect(w.answer(acquire("b", ["x", "y"], { timeout: 0 }))).toBe(false);
@@ -57,7 +57,7 @@ it("leaves all lines when its time is up or its connection is gone", () => {
   expect(w.answer(acquire("f", ["x"]))).toBe(true);
 });
 
-it("refuses what makes no sense", () => {
+it("rejects invalid requests", () => {
   const w = new ExtensionWorld();
   w.ask(acquire("a", ["x"]));
   expect(w.answer(acquire("a", ["y"]))).toContain("AssertionError");
@@ -66,7 +66,7 @@ it("refuses what makes no sense", () => {
   expect(w.answer(release("nobody"))).toContain("KeyError");
 });
 
-it("tells who waits for locks that are given back meanwhile that it has none", () => {
+it("fails a pending acquire if its locks are released", () => {
   const w = new ExtensionWorld();
   w.ask(acquire("a", ["x"]));
   const b = w.ask(acquire("b", ["x"]));

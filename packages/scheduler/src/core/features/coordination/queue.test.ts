@@ -16,7 +16,7 @@ const get = { op: "queue_get" as const, name: "q" };
 const size = { op: "queue_qsize" as const, name: "q" };
 const data = (value: unknown) => ({ type: "msgpack", value });
 
-it("gives items back in order, to those who wait in order", () => {
+it("delivers items in order, to waiting clients in order", () => {
   const w = world();
   const [first, second] = [w.ask(get), w.ask(get)];
   w.ask(put(1));
@@ -26,7 +26,7 @@ it("gives items back in order, to those who wait in order", () => {
   expect(w.answer(get)).toEqual(data(3));
 });
 
-it("makes those wait who bring more than there is room for", () => {
+it("blocks puts while the queue is full", () => {
   const w = world(1);
   expect(w.answer(put("a"))).toBeNull();
   const [waiting, hasty] = [w.ask(put("b")), w.ask({ ...put("c"), timeout: 0.1 })];
@@ -37,7 +37,7 @@ it("makes those wait who bring more than there is room for", () => {
   expect([w.answer(get), w.answer(size)]).toEqual([data("b"), 0]);
 });
 
-it("gives batches: all there is, or so many as soon as they are there", () => {
+it("returns a batch of all items, or waits for the requested number", () => {
   const w = world();
   expect(w.answer({ ...get, batch: true })).toEqual([]);
   w.ask(put(1));
@@ -53,7 +53,7 @@ it("gives batches: all there is, or so many as soon as they are there", () => {
   expect(w.answer({ ...get, batch: true })).toEqual([data(5)]);
 });
 
-it("puts back what somebody took who is gone before the batch was full", () => {
+it("requeues the items of an incomplete batch if its client disconnects", () => {
   const w = world();
   w.ask(put(1));
   const two = w.ask({ ...get, batch: 2 });
@@ -62,7 +62,7 @@ it("puts back what somebody took who is gone before the batch was full", () => {
   expect([w.reply(one), w.answer(size)]).toEqual([data(1), 0]);
 });
 
-it("answers a request that is withdrawn as late, unless it has its answer", () => {
+it("times out a withdrawn request, unless it was already answered", () => {
   const w = world();
   w.ask(put(1));
   const two = w.ask({ ...get, batch: 2 });
@@ -73,7 +73,7 @@ it("answers a request that is withdrawn as late, unless it has its answer", () =
   expect([w.reply(one), w.answer(size)]).toEqual([data(1), 0]);
 });
 
-it("keeps a future alive until whoever took it has said so", () => {
+it("keeps a future alive until its reader confirms it", () => {
   const w = world();
   w.submit("c1", "a");
   w.finish("a");
@@ -89,7 +89,7 @@ it("keeps a future alive until whoever took it has said so", () => {
   }
 });
 
-it("goes with the last of its users, and with it what is in it and who waits", () => {
+it("is deleted with its items and waiters when its last user leaves", () => {
   const w = world(1);
   w.ask({ op: "queue_create", name: "q", maxsize: 1 });
   w.submit("c1", "a");
@@ -106,7 +106,7 @@ it("goes with the last of its users, and with it what is in it and who waits", (
   expect([heldBytes, heldItems, queueRefs.size]).toEqual([0, 0, 0]);
 });
 
-it("takes many items from the front in good time", () => {
+it("dequeues many items efficiently", () => {
   const w = world();
   const { state } = w;
   const items = Array.from({ length: 200_000 }, (_, i) => ({ key: null, value: i, bytes: 8 }));
@@ -117,7 +117,7 @@ it("takes many items from the front in good time", () => {
   expect(all.map(({ value }) => value)).toEqual(items.map(({ value }) => value));
 });
 
-it("keeps what it handed out until it is confirmed, or nobody is left who could confirm it", () => {
+it("keeps dequeued futures until they are confirmed or no client is left", () => {
   const w = world();
   w.submit("c1", "x");
   w.finish("x");

@@ -22,7 +22,7 @@ const acquire = (lease_id: string, timeout?: number) => ({
 const release = (lease_id: string) => ({ op: "semaphore_release" as const, name: "s", lease_id });
 const value = { op: "semaphore_value" as const, name: "s" };
 
-it("gives so many leases and no more, then to those who wait, in order", () => {
+it("grants leases up to the limit, then serves waiters in order", () => {
   const w = world(2);
   expect([w.answer(acquire("a")), w.answer(acquire("b"))]).toEqual([true, true]);
   const [c, d] = [w.ask(acquire("c")), w.ask(acquire("d", 60))];
@@ -33,7 +33,7 @@ it("gives so many leases and no more, then to those who wait, in order", () => {
   expect(w.reply(d)).toBe(true);
 });
 
-it("gives a lease once, however often it is asked for with one id", () => {
+it("grants only one lease for repeated requests with the same id", () => {
   const w = world(1);
   expect([w.answer(acquire("a")), w.answer(acquire("a")), w.answer(value)]).toEqual([
     true,
@@ -47,7 +47,7 @@ it("gives a lease once, however often it is asked for with one id", () => {
   ]);
 });
 
-it("gives up the leases of who is gone, but not those that are confirmed", () => {
+it("expires the leases of departed clients, but keeps refreshed leases", () => {
   const w = world(1, 2);
   w.ask(acquire("a"));
   const b = w.ask(acquire("b"));
@@ -74,7 +74,7 @@ it("keeps leases without a timeout for ever", () => {
   expect([w.answer(value), w.wakeAtMs]).toEqual([1, Number.POSITIVE_INFINITY]);
 });
 
-it("refuses other numbers of leases and names that are not known", () => {
+it("rejects inconsistent limits and unknown names", () => {
   const w = world(2);
   expect(w.answer({ op: "semaphore_register", name: "s", max_leases: 3 })).toBe(
     "ValueError: Inconsistent max leases: 3, expected: 2",
@@ -85,7 +85,7 @@ it("refuses other numbers of leases and names that are not known", () => {
   expect(w.answer({ ...value, name: "t" })).toBe(0);
 });
 
-it("answers who waits when it is closed, and forgets who is gone", () => {
+it("answers waiters when it is closed, and drops disconnected waiters", () => {
   const w = world(1);
   w.ask(acquire("a"));
   const [gone, waiting] = [w.ask(acquire("b")), w.ask(acquire("c", 5))];
@@ -96,7 +96,7 @@ it("answers who waits when it is closed, and forgets who is gone", () => {
   expect([all.size, semaphores.size, leased.size]).toEqual([0, 0, 0]);
 });
 
-it("answers false in time", () => {
+it("returns false on timeout", () => {
   const w = world(1);
   w.ask(acquire("a"));
   const late = w.ask(acquire("b", 0.5));
@@ -106,7 +106,7 @@ it("answers false in time", () => {
   expect(w.answer(value)).toBe(0);
 });
 
-it("gives nobody what the clients of an earlier scheduler may hold", () => {
+it("does not grant leases that clients of an earlier scheduler may hold", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.ask({ op: "semaphore_register", name: "s", max_leases: 1, lease_timeout: 30 });
   const other = w.ask(acquire("other"));
@@ -119,7 +119,7 @@ it("gives nobody what the clients of an earlier scheduler may hold", () => {
   expect(w.reply(other)).toBe(true);
 });
 
-it("takes back what an earlier scheduler has given", () => {
+it("accepts the release of a lease from an earlier scheduler", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.ask({ op: "semaphore_register", name: "s", max_leases: 1, lease_timeout: 30 });
   const other = w.ask(acquire("other"));
@@ -127,7 +127,7 @@ it("takes back what an earlier scheduler has given", () => {
   expect(w.reply(other)).toBe(true);
 });
 
-it("gives what nobody has confirmed", () => {
+it("grants reserved leases that were never refreshed", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.ask({ op: "semaphore_register", name: "s", max_leases: 1, lease_timeout: 30 });
   const lease = w.ask(acquire("a"));
@@ -151,7 +151,7 @@ it("reserves a million leases of an earlier scheduler without a record of each",
   expect(w.answer(value)).toBe(0);
 });
 
-it("gives a new lock at once when the leases of an earlier scheduler are over", () => {
+it("grants a new lock at once after an earlier scheduler's leases expire", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.pass(60_000);
   for (const name of ["first", "second"]) {
@@ -160,7 +160,7 @@ it("gives a new lock at once when the leases of an earlier scheduler are over", 
   }
 });
 
-it("keeps a lease of an earlier scheduler that was confirmed before anybody registered", () => {
+it("keeps an earlier scheduler's lease that is refreshed before registration", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.pass(60_000);
   w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine", "of the dead"] });
@@ -174,7 +174,7 @@ it("keeps a lease of an earlier scheduler that was confirmed before anybody regi
   expect(w.reply(second)).toBe(true);
 });
 
-it("reserves only the leases that nobody has confirmed yet", () => {
+it("reserves only the leases that have not been refreshed yet", () => {
   const w = new ExtensionWorld({ succeeds: true });
   w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine"] });
   expect(locksAreHeld(w.state)).toBe(true);
@@ -185,7 +185,7 @@ it("reserves only the leases that nobody has confirmed yet", () => {
   expect(w.reply(other)).toBe(true);
 });
 
-it("takes any number of locks that are free, and keeps those that are not", () => {
+it("accepts any number of idle locks, and never evicts held locks", () => {
   const w = world(1, 2);
   const of = (name: string, request: object) => w.answer({ ...request, name } as never);
   of("held", { op: "semaphore_register", max_leases: 1 });
@@ -206,7 +206,7 @@ it("takes any number of locks that are free, and keeps those that are not", () =
   expect(w.reply(next)).toBe(true);
 });
 
-it("waits for as many days as it is asked to", () => {
+it("supports timeouts of many days", () => {
   const w = world(1, Number.POSITIVE_INFINITY);
   const day = 24 * 3_600;
   w.ask(acquire("a"));

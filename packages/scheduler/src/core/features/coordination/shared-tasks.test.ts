@@ -18,7 +18,7 @@ const fire = (...keys: string[]) => ({
   client: "fire-and-forget",
 });
 
-it("runs a task once although nobody wants it any more, and then forgets it", () => {
+it("runs a fire-and-forget task once, and then forgets it", () => {
   const w = world();
   for (const key of ["good", "bad"]) w.submit("c1", key);
   w.say("c1", fire("good", "bad", "unknown"));
@@ -30,7 +30,7 @@ it("runs a task once although nobody wants it any more, and then forgets it", ()
   expect([w.has("good"), w.has("bad"), w.state.clients.size]).toEqual([false, false, 0]);
 });
 
-it("leaves the result of a fired task to those who want it", () => {
+it("keeps a fire-and-forget result for clients that desire it", () => {
   const w = world();
   w.submit("c1", "a");
   w.say("c1", fire("a"));
@@ -39,7 +39,7 @@ it("leaves the result of a fired task to those who want it", () => {
   expect([w.has("a"), w.state.clients.size]).toEqual([true, 1]);
 });
 
-it("collects how the tasks ended that came since it was started", () => {
+it("collects the outcomes of tasks submitted after the collector started", () => {
   const w = world();
   w.submit("c1", "before");
   w.ask({ op: "start_task_metadata", name: "m" });
@@ -59,7 +59,7 @@ it("collects how the tasks ended that came since it was started", () => {
   expect(w.answer({ op: "stop_task_metadata", name: "m" })).toContain("ValueError");
 });
 
-it("tells each collector of the graphs that came after it, and keeps nothing for nobody", () => {
+it("gives each collector only later graphs, and drops unneeded records", () => {
   const w = world();
   const kept = () => {
     const { awaited, ended } = w.state.collected;
@@ -82,7 +82,7 @@ it("tells each collector of the graphs that came after it, and keeps nothing for
   expect(kept()).toEqual([]);
 });
 
-it("runs what a running task submits before whatever came after that one", () => {
+it("runs subtasks before tasks that were submitted after their parent", () => {
   const w = world();
   const order = (key: string) => w.state.tasks.get(key as TaskKey)?.order ?? Number.NaN;
   w.submit("c1", "before");
@@ -95,7 +95,7 @@ it("runs what a running task submits before whatever came after that one", () =>
   expect([...keys].sort((a, b) => order(a) - order(b))).toEqual(keys);
 });
 
-it("spreads actors, and loses one with its own worker whoever else holds its handle", () => {
+it("spreads actors, and loses an actor with its host despite other handles", () => {
   const w = world();
   w.worker("tcp://w2:1");
   for (const key of ["a", "b"]) w.submit("c1", key, { actors: true });
@@ -113,7 +113,7 @@ it("spreads actors, and loses one with its own worker whoever else holds its han
   expect(w.state.actors.size).toBe(0);
 });
 
-it("errs an actor whose handle is all that is left", () => {
+it("fails an actor of which only handles remain", () => {
   const w = world();
   w.worker("tcp://w2:1");
   w.submit("c1", "a", { actors: true });
@@ -127,7 +127,7 @@ it("errs an actor whose handle is all that is left", () => {
   expect(w.state.tasks.get("a" as TaskKey)?.state).toBe("erred");
 });
 
-it("drops what was noted under the name of a task together with the task", () => {
+it("removes the metadata under a task's key along with the task", () => {
   const w = world();
   w.submit("c1", "a");
   w.ask({ op: "set_metadata", keys: ["a", "note"], value: 1 });
@@ -139,7 +139,7 @@ it("drops what was noted under the name of a task together with the task", () =>
   expect(w.state.metadataBytes).toBe(left);
 });
 
-it("takes so many names, items and bytes, and no more", () => {
+it("limits the numbers of names, items and bytes", () => {
   const w = world();
   const { extensions } = w.state;
   w.ask({ op: "queue_create", name: "q" });

@@ -15,7 +15,7 @@ const set = { op: "variable_set" as const, name: "x" };
 const get = { op: "variable_get" as const, name: "x", client: "c2" };
 const confirm = { op: "variable-future-received-confirm" as const, name: "x", key: "a" };
 
-it("gives back data, also that of falsy kinds, and the latest", () => {
+it("returns the latest value, including falsy values", () => {
   const w = world();
   for (const data of [1, "text", null, 0, false, [1, [2]], new Map([["k", new Uint8Array(2)]])]) {
     expect(w.answer({ ...set, data })).toBeNull();
@@ -36,7 +36,7 @@ it("lets clients wait for a value, for as long as they want", () => {
   expect(w.reply(patient)).toEqual({ type: "msgpack", value: 5 });
 });
 
-it("keeps a future alive until it is replaced, and a taken one until that is confirmed", () => {
+it("keeps a future alive until it is replaced and its readers confirm it", () => {
   const w = world();
   w.submit("c1", "a");
   w.finish("a");
@@ -81,7 +81,7 @@ it("waits for a future whose graph has not come yet, but not for ever", () => {
   expect(w.answer(get)).toMatchObject({ type: "Future", value: "a", state: "processing" });
 });
 
-it("tells of errors and of what is lost", () => {
+it("reports failed and lost futures", () => {
   const w = world();
   w.submit("c1", "a");
   w.ask({ ...set, key: "a" });

@@ -17,7 +17,7 @@ function after(world: World, ms: number, ...events: SchedulerEvent[]): Outbox {
   return out;
 }
 
-it("tells a progress bar what is left until all is done", () => {
+it("reports the remaining tasks to a progress bar until all are done", () => {
   const { world } = play(begin);
   const wish = {
     keys: [taskKey("sum-1")],
@@ -60,7 +60,7 @@ function finished(key: string, world: World) {
   };
 }
 
-it("waits for keys that are not there yet, and stops for whoever has left", () => {
+it("waits for unknown keys, and stops when the watcher leaves", () => {
   const { world } = play(begin);
   const wish = { keys: [taskKey("later")], complete: false, groups: "all", everyMs: 100 } as const;
   expect(after(world, 0, { type: "watched", watchId: 1, wish }).progress).toEqual([]);

@@ -48,7 +48,7 @@ const map = {
   kinds: [{ kind: "n", count: 1 }],
 };
 
-it("keeps the latest of each map, and of the jobs of each cluster", () => {
+it("keeps the latest status of each map and each cluster's jobs", () => {
   const job = { id: 17, state: "PENDING", reason: "Priority", workers: new WholeFloat(2) };
   const { maps, jobs } = tell(
     ["acme-map", wire(map)],
@@ -65,7 +65,7 @@ it("keeps the latest of each map, and of the jobs of each cluster", () => {
   expect(jobs).toEqual([{ cluster: "c", ...job, id: "17", ...rest }]);
 });
 
-it("counts the calls of a map once, however often it tells of them", () => {
+it("counts a map's calls once, however often they are reported", () => {
   const state = newState({ id: "Scheduler-1" });
   const turn = new Turn(state, newOutbox(), 1_000);
   const later = { ...map, done: 8, failed: 2, failures: [failure, { ...failure, index: 5 }] };
@@ -77,7 +77,7 @@ it("counts the calls of a map once, however often it tells of them", () => {
   expect(maps[0]?.failures.map(({ index }) => index)).toEqual([3, 5]);
 });
 
-it("ignores what is no map and no job, and bounds what is", () => {
+it("ignores malformed reports, and limits the size of valid ones", () => {
   const odd = [null, 5, "x", [], {}, { id: "x" }, { ...map, id: {} }, { ...map, state: "odd" }];
   const none = tell(
     ...odd.map((one): [string, unknown] => ["acme-map", wire(one)]),

@@ -25,7 +25,7 @@ function workerNamed(state: SchedulerState, name: string) {
   return done(workerDetails(state, worker));
 }
 
-it("tells all about a task: why it is as it is, and what it has to do with others", () => {
+it("explains a task's state, and lists its related tasks", () => {
   const state = after("worker w1\nclient c1", "graph c1 load-1 fit-1(load-1) fit-2(load-1)");
   const load = taskDetails(state, taskKey("load-1"));
   expect(load).toMatchObject({
@@ -46,7 +46,7 @@ it("tells all about a task: why it is as it is, and what it has to do with other
   expect(taskDetails(state, taskKey("fit-1")).why).toContain("load-1 (processing)");
 });
 
-it("remembers failures of tasks that nobody wants any more, and those alone that raised", () => {
+it("keeps the failures of released tasks, but not inherited errors", () => {
   const failed = ["worker w1\nclient c1", "graph c1 a-1 b-1(a-1)", "err w1 a-1"];
   const state = after(...failed, "release c1 a-1 b-1");
   expect(state.tasks.size).toBe(0);
@@ -72,7 +72,7 @@ it("keeps the latest failures, and counts all", () => {
   expect(latest[0]?.atMs).toBe(3 * most - 1);
 });
 
-it("finds the tuples by which Python's tasks are called", () => {
+it("finds tasks by tuple keys in Python syntax", () => {
   const state = after("worker w1\nclient c1", "graph c1 a");
   const key = taskKey(["('x", 0]);
   expect(keyNamed(state, "a")).toBe("a");
@@ -99,7 +99,7 @@ it.each([
   expect(workerNamed(state, "w2").idle).toContain(why);
 });
 
-it("tells what a worker runs and holds", () => {
+it("lists a worker's running tasks and results", () => {
   const begin = ["worker w1\nclient c1", "graph c1 a-1 a-2 b-1", "finish w1 a-1 nbytes=5"];
   const state = after(...begin, "finish w1 a-2 nbytes=6");
   const { idle, executing, holds, worker } = workerNamed(state, "w1");
@@ -108,7 +108,7 @@ it("tells what a worker runs and holds", () => {
   expect(holds).toEqual([{ function: "a", count: 2, bytes: 11 }]);
 });
 
-it("draws few tasks one by one, and many by their functions", () => {
+it("draws small graphs by task, and large graphs by function", () => {
   const few = done(graphView(after("worker w1\nclient c1", "graph c1 a-1 b-1(a-1) b-2(a-1)")));
   expect(few.nodes.map(({ name, states }) => [name, states])).toEqual([
     ["a-1", { processing: 1 }],

@@ -23,7 +23,7 @@ it("keeps keys and marks in order, however many there are", () => {
   expect([some.length, [...some]]).toEqual([299, given.slice(-299)]);
 });
 
-it("drops what is not to be kept, and goes on", () => {
+it("removes unwanted entries, and still accepts new ones", () => {
   const given = Array.from({ length: 3_500 }, (_, i) => entry(i));
   const record = recordOf(given);
   record.keep((mark) => mark >= 1_500);
@@ -32,7 +32,7 @@ it("drops what is not to be kept, and goes on", () => {
   expect([...record.select(all)]).toEqual([...given.slice(1_500), entry(9_000)]);
 });
 
-it("gives what there was when it was asked", () => {
+it("returns a snapshot from the time of selection", () => {
   const record = recordOf([entry(1), entry(2)]);
   const asked = record.select(all);
   record.add(...entry(3));

@@ -22,7 +22,7 @@ it("halves its resolution when it is full, and keeps averages", () => {
   expect([samples.isDue(9_999), samples.isDue(10_000)]).toEqual([false, true]);
 });
 
-it("samples the cluster and each worker when they say how they are", () => {
+it("samples the cluster and each worker at heartbeats", () => {
   const state = newState({ id: "Scheduler-1", startedMs: 1_000 });
   step(state, [registered(1), registered(2)], 1_000, newOutbox());
   expect(historyOf(state)).toEqual({ atMs: [], columns: {} });

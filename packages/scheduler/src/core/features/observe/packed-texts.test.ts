@@ -8,7 +8,7 @@ it.each([
   ["equal ones", ["same", "same"]],
   ["strange ones", ['"\\n', "\u0000\u0001", "ü€😀", "ü€😁", "\ud800"]],
   ["long ones", ["x".repeat(300), `${"x".repeat(299)}y`, "x".repeat(10_000)]],
-])("gives back %s", (_, texts) => {
+])("round-trips %s", (_, texts) => {
   expect(unpackTexts(packTexts(texts))).toEqual(texts);
 });
 

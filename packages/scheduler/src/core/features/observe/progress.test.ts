@@ -20,14 +20,14 @@ it("waits for keys that are not known yet", () => {
   expect(beginProgress(after(), [taskKey("sum-1"), taskKey("later")], false, false)).toBeNull();
 });
 
-it("counts all that the keys need, and only what is not done unless it is told to", () => {
+it("counts all dependencies, including finished ones only on request", () => {
   const counts = ({ all, remaining }: Progress) => [Object.fromEntries(all), remaining.size];
   expect(counts(watched(false))).toEqual([{ sum: 1, inc: 2 }, 3]);
   expect(counts(watched(false, "finish w1 inc-1"))).toEqual([{ sum: 1, inc: 1 }, 2]);
   expect(counts(watched(true, "finish w1 inc-1"))).toEqual([{ sum: 1, inc: 2 }, 2]);
 });
 
-it("sees tasks that were done and released again, and the end", () => {
+it("counts tasks that finished and were released, and detects completion", () => {
   const progress = watched(true);
   followProgress(after("finish w1 inc-1"), progress);
   expect(Object.fromEntries(remainingByGroup(progress))).toEqual({ sum: 1, inc: 1 });

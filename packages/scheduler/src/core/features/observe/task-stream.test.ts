@@ -38,7 +38,7 @@ describe("the stream of runs", () => {
   const keys = (query: Parameters<typeof runsIn>[1]) =>
     runs(recorded(10, 20, 30, 40), query).map(({ key }) => key);
 
-  it("gives what a query means", () => {
+  it("returns the runs that match a query", () => {
     expect(keys({})).toEqual(["x-10", "x-20", "x-30", "x-40"]);
     expect(keys({ startIndex: 3 })).toEqual(["x-40"]);
     expect(keys({ startS: 20, stopS: 40 })).toEqual(["x-20", "x-30"]);
@@ -48,7 +48,7 @@ describe("the stream of runs", () => {
     expect(runs(null, {})).toEqual([]);
   });
 
-  it("says where it ran and how it ended, and leaves out what only we carry", () => {
+  it("reports each run's worker and outcome, without acme-only fields", () => {
     const stream = recorded(10);
     const [run] = runs(stream, {});
     expect(run).toMatchObject({ key: "x-10", worker: "tcp://w:1", status: "OK", typename: "int" });
@@ -56,7 +56,7 @@ describe("the stream of runs", () => {
     expect(Object.keys(run ?? {})).not.toContain("run_id");
   });
 
-  it("gives every span of a run that also fetched, and the text of an error", () => {
+  it("includes transfer spans and error texts", () => {
     const stream = new TaskStream();
     const spans = [...finished("x", 1).startstops, new Map([["action", "transfer"]])];
     const texts = { exception_text: "ValueError('no')", traceback_text: "line 1" };
@@ -67,7 +67,7 @@ describe("the stream of runs", () => {
     expect(run).toMatchObject({ status: "error", cause: "x", startstops: spans, ...texts });
   });
 
-  it("forgets the oldest, whose numbers are not used again", () => {
+  it("drops the oldest runs without reusing their indices", () => {
     const stream = new TaskStream();
     const { taskStreamLength, taskStreamPart } = coreLimits;
     const many = taskStreamLength + 3 * taskStreamPart + 1;
@@ -84,7 +84,7 @@ describe("the stream of runs", () => {
     expect(decodeMessage(encodeMessage(answer))).toEqual([]);
   });
 
-  it("gives what there was when it was asked, whatever ends meanwhile", () => {
+  it("returns a snapshot that excludes runs ending later", () => {
     const stream = recorded(10, 20);
     const answer = runsIn(stream, {});
     for (let i = 0; i < 2 * coreLimits.taskStreamLength; i++) {

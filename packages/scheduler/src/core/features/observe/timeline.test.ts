@@ -120,7 +120,7 @@ it("shows long runs one by one, and finds their tasks", () => {
   expect(keyOfBar(stage.state, { epoch: 1, growing: 0 })).toBeNull();
 });
 
-it("joins short runs of a function, and of others as far as nobody could tell them apart", () => {
+it("merges short runs of one function, and of others within the resolution", () => {
   const stage = new Stage();
   for (let i = 0; i < 100; i++) stage.ran(`f-${i}`, i / 2, i / 2 + 0.4, { failed: i === 7 });
   for (let i = 0; i < 10; i++)
@@ -143,7 +143,7 @@ it("joins short runs of a function, and of others as far as nobody could tell th
   ]);
 });
 
-it("gives runs of one worker threads on which they do not meet", () => {
+it("assigns overlapping runs of a worker to different lanes", () => {
   const stage = new Stage(1, 2);
   stage.ran("a-1", 0, 10);
   stage.ran("a-2", 0, 30);
@@ -159,7 +159,7 @@ it("gives runs of one worker threads on which they do not meet", () => {
   ]);
 });
 
-it("has a run end when it is told of if its worker's clock is wrong, and leaves out nonsense", () => {
+it("corrects for a worker's clock skew, and omits invalid spans", () => {
   const stage = new Stage();
   stage.ran("ahead-1", 0, 100);
   const spans = (start: unknown, stop: unknown) => [
@@ -184,7 +184,7 @@ it("has a run end when it is told of if its worker's clock is wrong, and leaves 
   ]);
 });
 
-it("keeps the history of any run in the same room, a piece of the work in each step", () => {
+it("fits any history in bounded space, merging bars incrementally", () => {
   const stage = new Stage(20);
   const runs = 400_000;
   let longestMs = 0;
@@ -215,7 +215,7 @@ function timelineEnd(state: SchedulerState, sinceMs = 0): TimelineView {
   for (let next = steps.next(); ; next = steps.next()) if (next.done === true) return next.value;
 }
 
-it("tells a report only of what ended since a time", () => {
+it("gives a report only the runs that ended after its start", () => {
   const stage = new Stage();
   stage.ran("old-1", 10, 60);
   stage.ran("new-1", 70, 90, { failed: true });
@@ -228,7 +228,7 @@ it("tells a report only of what ended since a time", () => {
   ]);
 });
 
-it("sends the parts that a reader lacks, and all of them once they are new", () => {
+it("sends the missing parts, or all parts after the epoch changes", () => {
   const stage = new Stage();
   const count = 3 * BarColumns.capacity + 10;
   for (let i = 0; i < count; i++) stage.ran(`f-${i}`, 10 * i, 10 * i + 9);
@@ -269,7 +269,7 @@ it("forgets the threads of workers that are long gone when there are too many", 
   );
 });
 
-it("shows what runs now, and tells apart tasks that wait for tasks of their own", () => {
+it("shows running tasks, and distinguishes those waiting for subtasks", () => {
   const { state } = new Stage(1, 2);
   const client = { type: "client-registered", requestId: 9, link: 9, client: "c", acme: 1 };
   const at = (ms: number, ...events: object[]) => {
@@ -332,7 +332,7 @@ it("shows what runs now, and tells apart tasks that wait for tasks of their own"
   expect(bars(timelineOf(state), ["running"])).toEqual([]);
 });
 
-it("shows what was lost with a worker as failed", () => {
+it("shows the tasks of a lost worker as failed", () => {
   const { state } = new Stage();
   const at = (ms: number, ...events: object[]) =>
     step(state, events as never, startedMs + ms, newOutbox());

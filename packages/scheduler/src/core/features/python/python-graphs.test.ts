@@ -29,7 +29,7 @@ it("takes the language from the function that a task calls", () => {
   expect(constraintFor({ GPU: 1 }, true)).toEqual({ lang: "js", resources: new Map([["GPU", 1]]) });
 });
 
-it("takes it from the resources that name one, and asks for no thread twice", () => {
+it("takes the language from a resource, without requiring that resource", () => {
   expect(constraintFor({ "LANG-js": 1 })).toEqual({ lang: "js" });
   expect(constraintFor({ "LANG-py": 1 })).toEqual({ lang: "py" });
   expect(constraintFor({ "LANG-js": 2, GPU: 1 })).toEqual({

@@ -67,7 +67,7 @@ const answered = (dask: string | null, problem: string | null = null) =>
   ({ type: "helper-answered", dask, problem }) as const;
 const asked = (out: Outbox) => out.questions.map(({ at }) => at);
 
-it("asks the process beside the scheduler first if it was chosen for it", () => {
+it("asks the helper first if it is preferred", () => {
   const world = new World({ helper: "python3", isHelperFirst: true });
   expect(world.state.questions.helper?.isAsked).toBe(true);
   world.worker(2, "2026.8.0");
@@ -93,7 +93,7 @@ it("asks a worker where there is one, of the same release if possible", () => {
   expect(asked(out)).toEqual(["tcp://10.0.0.2:1"]);
 });
 
-it("puts no second worker at risk where the process beside the scheduler can do it", () => {
+it("uses the helper instead of risking a second worker", () => {
   const world = new World({ helper: "python3", isHelperFirst: false });
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
@@ -119,7 +119,7 @@ it.each([
   expect(out.links.get(1)).toMatchObject([{ op: "task-erred", key: "x" }]);
 });
 
-it("gives up a large graph that a worker died over", () => {
+it("gives up on a large graph after it crashes a worker", () => {
   const world = new World({ helper: null, isHelperFirst: false });
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
@@ -129,7 +129,7 @@ it("gives up a large graph that a worker died over", () => {
   expect(out.log.at(-1)?.text).toContain("not retried on workers");
 });
 
-it("asks only workers that have the memory, and counts what stays here when it is wanted", () => {
+it("asks only workers with enough memory, counting large buffers if needed", () => {
   const world = new World({ helper: null, isHelperFirst: false });
   world.worker(2, "2026.8.0", 500 * MiB);
   world.worker(3, "2026.8.0", 5_000 * MiB);
@@ -142,7 +142,7 @@ it("asks only workers that have the memory, and counts what stays here when it i
   expect(told).toMatchObject({ op: "task-erred", key: "x" });
 });
 
-it("waits for a worker while the process beside the scheduler is of no use", () => {
+it("waits for a worker while the helper is unusable", () => {
   const world = new World({ helper: "python3", isHelperFirst: false });
   expect(world.submit().asksHelper).toBe(true);
   expect(world.step(answered(null, "no such command")).questions).toEqual([]);
@@ -152,7 +152,7 @@ it("waits for a worker while the process beside the scheduler is of no use", () 
   expect(asked(world.worker(2, "2026.8.0"))).toEqual(["tcp://10.0.0.2:1"]);
 });
 
-it("refuses at once without Python, and in the end where nobody can do it", () => {
+it("rejects a graph at once without Python, or later if no process can help", () => {
   const without = new World(null);
   const [told] = without.submit().links.get(1) ?? [];
   expect(told).toMatchObject({ op: "task-erred", key: "x" });
@@ -166,7 +166,7 @@ it("refuses at once without Python, and in the end where nobody can do it", () =
   expect(alone.state.questions.open.size).toBe(0);
 });
 
-it("gives up what its client has left", () => {
+it("cancels materialization when the client leaves", () => {
   const world = new World({ helper: "python3", isHelperFirst: true });
   world.step(answered("2026.8.0"));
   world.submit();
@@ -194,7 +194,7 @@ const refused = (questionId: number, ...errors: string[]) => {
   return { type: "materialized", questionId, graph, behind } as const;
 };
 
-it("has small graphs that wait unfolded together, and asks again for those that were not", () => {
+it("materializes queued small graphs in a batch, and resends those left over", () => {
   const world = withGraphs(1, 2, 3, 4, 5, MiB, 6);
   expect(sent(world.step(refused(1)))).toEqual([2, 3, 4, 5]);
   const out = world.step(refused(2, "second", "third"));
@@ -203,7 +203,7 @@ it("has small graphs that wait unfolded together, and asks again for those that 
   expect(sent(world.step({ type: "question-lacks", questionId: 3 }))).toEqual([4]);
 });
 
-it("sends graphs one by one after somebody has died over them", () => {
+it("sends graphs individually after their batch has caused a crash", () => {
   const world = withGraphs(1, 2, 3, 4);
   world.step(refused(1));
   expect(sent(world.step({ type: "question-failed", questionId: 2, message: "died" }))).toEqual([

@@ -42,7 +42,7 @@ it("sums up what workers received", () => {
   expect(status(state).shuffles).toEqual([{ id: "s", run: 1, workers: 1, receivedBytes: 4096 }]);
 });
 
-it("believes no nonsense", () => {
+it("ignores malformed progress reports", () => {
   const state = shuffling();
   for (const read of [-1, "many", null, Number.NaN]) beat(state, told(read));
   for (const nonsense of [
@@ -61,7 +61,7 @@ it("closes a worker that has a part in a shuffle after all others, if at all", (
   expect(workersToClose(state, { n: 2 }).map(({ name }) => name)).toEqual(["p2"]);
 });
 
-it("hands the run spec on as it came", () => {
+it("forwards the run spec unchanged", () => {
   const state = shuffling();
   expect(state.shuffles.active.get("s")?.runSpec).toBeInstanceOf(Pickled);
 });
@@ -71,7 +71,7 @@ const behindAlias = "graph c1 python x t(x) shuffle-barrier-s(t) u(shuffle-barri
 it.each([
   ["runs", []],
   ["has ended", ["finish p1 x"]],
-])("a transfer behind an alias that %s is made again for the next run", (_, more) => {
+])("a transfer behind an alias that %s is recomputed for the next run", (_, more) => {
   const begun = [`${behindAlias} want=u`, "shuffle-create s x p1", "plan 2 p1 p2", ...more];
   const before = after(...begun).tasks.get(taskKey("x"));
   const again = after(...begun, "lose p2").tasks.get(taskKey("x"));
@@ -79,7 +79,7 @@ it.each([
   expect(again?.runId).toBeGreaterThan(before?.runId as number);
 });
 
-it("an input that a client holds is not made again", () => {
+it("an input that a client holds is not recomputed", () => {
   const begun = [`${behindAlias} want=u,x`, "finish p1 x", "shuffle-create s t p1", "plan 2 p1 p2"];
   expect(after(...begun, "lose p2").tasks.get(taskKey("x"))?.state).toBe("memory");
 });

@@ -15,12 +15,12 @@ const names = (prefix: string, count: number) =>
 const closing = (state: SchedulerState, options: Parameters<typeof workersToClose>[1] = {}) =>
   workersToClose(state, options).map(({ name }) => name);
 
-it("wants nobody for nothing, and somebody for anything", () => {
+it("wants no workers without work, and at least one with any work", () => {
   expect(adaptiveTarget(after("client c1"))).toBe(0);
   expect(adaptiveTarget(after("client c1", "graph c1 inc-1"))).toBe(1);
 });
 
-it("wants as many as get the work done in time, but no more than there are tasks", () => {
+it("wants enough workers to finish in time, but no more than there are tasks", () => {
   // Half a second each as long as nobody knows better.
   const state = after("client c1", `graph c1 ${names("inc", 40)}`);
   expect(adaptiveTarget(state)).toBe(4);
@@ -29,7 +29,7 @@ it("wants as many as get the work done in time, but no more than there are tasks
   expect(adaptiveTarget(state, { targetDurationMs: 1, nthreads: 4 })).toBe(10);
 });
 
-it("counts what workers have as well as what waits", () => {
+it("counts both assigned and waiting tasks", () => {
   const state = after("worker w1\nworker w2\nclient c1", `graph c1 ${names("inc", 40)}`);
   expect(adaptiveTarget(state)).toBe(4);
 });
@@ -39,7 +39,7 @@ it("counts the slots that tasks occupy", () => {
   expect(adaptiveTarget(state, { targetDurationMs: 1 })).toBe(6);
 });
 
-it("keeps who is busy, and lets the others go", () => {
+it("keeps busy workers, and closes idle ones", () => {
   const state = after("worker w1\nworker w2\nworker w3\nclient c1", "graph c1 inc-1");
   expect(adaptiveTarget(state)).toBe(1);
   expect(closing(state)).toEqual(["w2", "w3"]);
@@ -48,7 +48,7 @@ it("keeps who is busy, and lets the others go", () => {
   expect(closing(state, { n: 3 })).toEqual(["w2", "w3", "w1"]);
 });
 
-it("lets a job go as a whole or not at all", () => {
+it("closes all workers of a job, or none", () => {
   const state = after(
     "worker a at=a0 name=7_0-0\nworker b at=a1 name=7_0-1",
     "worker c at=a2 name=7_1-0\nworker d at=a3 name=7_1-1",
@@ -61,7 +61,7 @@ it("lets a job go as a whole or not at all", () => {
   expect(closing(state, { key: "job", target: 3 })).toEqual([]);
 });
 
-it("keeps room for the data, and room for more when it is short", () => {
+it("keeps enough memory for the data, and grows when memory is low", () => {
   const state = after(
     "worker w1\nworker w2\nworker w3\nworker w4\nclient c1",
     "graph c1 inc-1",
@@ -78,7 +78,7 @@ it("keeps room for the data, and room for more when it is short", () => {
   expect(adaptiveTarget(state)).toBe(1);
 });
 
-it("neither counts nor chooses who leaves, and nobody with a task that has seceded", () => {
+it("ignores leaving workers, and never closes one with a seceded task", () => {
   const two = "worker w1\nworker w2\nworker w3\nclient c1";
   const leaving = after(two, "graph c1 inc-1", "retire w2");
   expect(adaptiveTarget(leaving)).toBe(1);
@@ -90,7 +90,7 @@ it("neither counts nor chooses who leaves, and nobody with a task that has seced
 const withMap = (...commands: string[]) =>
   after("client c1", `graph c1 ${names("inc", 40)}`, ...commands);
 
-it("counts what a map has yet to send, but nothing twice and no more than it can use", () => {
+it("counts a map's unsent tasks once, up to the slots that it can use", () => {
   expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 400"))).toBe(40);
   expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 400"), { nthreads: 4 })).toBe(10);
   expect(adaptiveTarget(withMap("remaining c1 inc-1a 40 40"))).toBe(4);
@@ -101,7 +101,7 @@ it("counts what a map has yet to send, but nothing twice and no more than it can
   expect(adaptiveTarget(withMap("remaining c1 other-1a 400 400"))).toBe(4);
 });
 
-it("forgets that when the map says so, or falls silent", () => {
+it("drops a map's report when it is withdrawn or expires", () => {
   const told = "remaining c1 inc-1a 400 400";
   const other = "remaining c1 inc-2b 90 90";
   expect(adaptiveTarget(withMap(told, "remaining c1 inc-1a 0 0"))).toBe(4);
@@ -109,7 +109,7 @@ it("forgets that when the map says so, or falls silent", () => {
   expect(adaptiveTarget(withMap(told, other, "time +4000", told, "time +4000"))).toBe(40);
 });
 
-it("counts the tasks of the language that is asked about, also under one name", () => {
+it("counts only tasks of the requested language, even within one prefix", () => {
   const inPython = names("inc-1p", 200);
   const state = withMap("client c2 python", `graph c2 ${inPython} python`);
   const targets = (of: SchedulerState) =>
@@ -124,13 +124,13 @@ const mixedJobs = [
   "client c1 python",
 ];
 
-it("keeps a job whose worker of Python is busy", () => {
+it("keeps a job whose Python worker is busy", () => {
   const state = after(...mixedJobs, "graph c1 inc-1 python");
   expect(adaptiveTarget(state, { key: "job", lang: "js" })).toBe(1);
   expect(closing(state, { key: "job", lang: "js", n: 1 })).toEqual(["7_1"]);
 });
 
-it("neither chooses workers of others, nor wants more for what they run", () => {
+it("neither closes other clusters' workers, nor grows for their tasks", () => {
   const workers = "worker w1\nworker w2\nworker w3 name=7_0\nclient c1";
   const own = { key: "job" as const, jobs: ["7_0"], targetDurationMs: 1 };
   expect(closing(after(workers), { ...own, n: 1 })).toEqual(["7_0"]);
@@ -141,7 +141,7 @@ it("neither chooses workers of others, nor wants more for what they run", () => 
 
 const statuses = ({ workers }: SchedulerState) => Array.from(workers.values(), (one) => one.status);
 
-it("lets none of a job leave before the others, and none if one has to stay", () => {
+it("retires a job's workers together, and none if one has to stay", () => {
   const retire = "close=yes drain=yes together=yes";
   const draining = [...mixedJobs, "graph c1 inc-1 python", `retire a pa ${retire}`];
   const leaving = ["closing_gracefully", "closing_gracefully", "running", "running"];
@@ -152,7 +152,7 @@ it("lets none of a job leave before the others, and none if one has to stay", ()
   expect(statuses(after(...handedOver, `retire b pb ${retire}`))).toEqual(["running", "running"]);
 });
 
-it("takes back what a draining worker of dask will never begin", () => {
+it("reclaims unstarted tasks from a draining Dask worker", () => {
   const draining = [...mixedJobs, "graph c1 inc-1 python", "retire pa close=yes drain=yes"];
   const busy = ({ workers }: SchedulerState) =>
     [...workers.values()].flatMap(({ name, processing }) => (processing.size > 0 ? [name] : []));
