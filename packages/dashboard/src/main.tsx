@@ -1,4 +1,4 @@
-// The page begins here: it finds out where its numbers come from, and which views there are.
+// The dashboard's entry point: selects the data source and registers the views.
 import { render } from "preact";
 import { FailuresView } from "./details/failures.js";
 import { TaskView } from "./details/task.js";
@@ -13,13 +13,13 @@ import { Inquirer, InquirerContext } from "./shell/asking.js";
 import { Shell } from "./shell/shell.js";
 import { linkTo, type View } from "./shell/views.js";
 import { recorded, scheduler } from "./source.js";
-// After all others, since what libraries bring would come after it else.
+// Imported last, so that these styles override those of the libraries.
 import "./page.css";
 
 /**
- * In the order of the navigation, which is also that of the keys 1, 2, … A view asks with `useAnswer`
- * (shell/asking.ts) and is made of shell/parts.tsx and shell/formats.ts; one without a name shows details
- * in a drawer: `{ path: "task", Show: TaskView }` is what `<TaskLink>` opens.
+ * The views in navigation order, which also assigns the shortcut keys 1, 2, … A view fetches data with
+ * `useAnswer` (shell/asking.ts) and is built from shell/parts.tsx and shell/formats.ts. A view without a
+ * name opens in a drawer: for example, `<TaskLink>` opens `{ path: "task", Show: TaskView }`.
  */
 const views: readonly View[] = [
   { path: "", name: "Overview", Show: Overview },
@@ -33,7 +33,7 @@ const views: readonly View[] = [
   { path: "worker", Show: WorkerView },
 ];
 
-/** In a frame of JupyterLab the scheduler names the one view to show, and page.css hides what is around it. */
+/** In a JupyterLab frame, the scheduler selects a single view, and page.css hides the rest of the page. */
 const { view } = document.documentElement.dataset;
 if (view !== undefined && location.hash === "") history.replaceState(null, "", linkTo(view));
 

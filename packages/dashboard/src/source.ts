@@ -1,5 +1,5 @@
-// Where the page has its numbers from: a scheduler that is asked over HTTP, or the recording that a report
-// carries in itself. Views ask in the same way for both, and do not know which it is.
+// The page's data sources, behind one interface: a live scheduler over HTTP, or the recording embedded in a
+// performance report.
 import type {
   Ending,
   Failures,
@@ -17,7 +17,7 @@ import type {
 import { taskInGraph } from "./details/recorded-task.js";
 import { awaitEnding } from "./shell/ending.js";
 
-/** What can be asked, by path. */
+/** The response type of each endpoint. */
 export interface Answers {
   "status.json": Status;
   "workers.json": Workers;
@@ -32,11 +32,11 @@ export interface Answers {
 }
 
 export interface Source {
-  /** A report: nothing changes any more, and what it lacks cannot be asked for. */
+  /** Whether the source is a report, whose data never changes and may be incomplete. */
   readonly isRecorded: boolean;
-  /** Aborted when the scheduler has shut down in good order: its answers are final from then on. */
+  /** Aborted when the scheduler has shut down cleanly. Responses are final from then on. */
   readonly ended?: AbortSignal;
-  /** @throws Error that says in words why there is no answer */
+  /** @throws Error with a message for the user if the request fails */
   ask<P extends keyof Answers>(path: P, query?: Record<string, string>): Promise<Answers[P]>;
 }
 
@@ -78,14 +78,14 @@ async function request<P extends keyof Answers>(
   const signal = AbortSignal.timeout(patienceMs);
   const options = { signal, headers: tokenInAddress() };
   const answer = await fetch(`${path}?${new URLSearchParams(query)}`, options).catch(() => {
-    // What browsers say here differs, and helps nobody.
+    // Replace the browser's error message, which varies and is unhelpful.
     throw new Error(signal.aborted ? "the request timed out" : "it cannot be reached");
   });
   if (answer.ok) return answer.json();
   throw new Error((await answer.text()).trim() || `it answers with status ${answer.status}`);
 }
 
-/** Where the page is framed by another site there are no cookies, and its address keeps the token. */
+/** Reads the token from the URL. A page embedded in another site cannot use cookies. */
 function tokenInAddress(): Record<string, string> {
   const token = new URLSearchParams(location.search).get("token");
   return token === null ? {} : { authorization: `Bearer ${token}` };
@@ -105,7 +105,7 @@ export function recorded(recording: Recording): Source {
     "profile.json": profile,
     "events.json": events,
   };
-  /** Of the many tasks and workers, a report has those that somebody may ask about. */
+  /** Looks up a task or worker. A report records details for only some of them. */
   const details = ({ key, address }: Record<string, string>): Details => ({
     "task.json":
       recording.tasks.find((task) => task.key === key) ?? taskInGraph(recording.graph, key),

@@ -1,5 +1,4 @@
-// Types of what the page imports and what has none: styles, and two libraries. Only what is used of these
-// is here.
+// Type declarations for style sheets, and for the parts of two untyped libraries that the dashboard uses.
 declare module "*.css";
 
 declare module "d3-selection" {
@@ -14,12 +13,12 @@ declare module "d3-selection" {
 declare module "d3-flame-graph" {
   import type { Selection } from "d3-selection";
 
-  /** A rectangle: its place in the tree, and `Data` that stands for it. */
+  /** A rectangle of the flame graph, with its position in the tree and its data. */
   export interface Frame<Data> {
     readonly data: Data;
     readonly parent: Frame<Data> | null;
     readonly children?: readonly Frame<Data>[];
-    /** It was searched for, and found. */
+    /** Whether the frame matches the search. */
     readonly highlight?: boolean;
   }
   export interface FlameGraph<Data> {
@@ -38,7 +37,7 @@ declare module "d3-flame-graph" {
     onClick(act: (frame: Frame<Data>) => void): this;
     search(text: string): void;
     zoomTo(frame: Frame<Data>): void;
-    /** New data; the drawing stays where it is. */
+    /** Redraws in place with new data. */
     update(data?: Data): this;
     destroy(): this;
   }

@@ -1,5 +1,5 @@
-// All failures: the kinds of errors, most frequent first, and each failure by itself with all that is known
-// of it. They stand in the order in which they came, so that what one reads stays where it is.
+// The failures view: the kinds of errors, most frequent first, and each failure with its details. Failures
+// are listed oldest first, so that new ones do not move the entry being read.
 import { totalsOf } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -27,7 +27,7 @@ import {
 
 const shownAtOnce = 100;
 
-/** `?function=…` or `?kind=…` chooses some. */
+/** Shows the failures, optionally filtered by `?function=…` or `?kind=…`. */
 export function FailuresView({ query }: { query: URLSearchParams }) {
   const tasks = useAnswer("failures.json", { calls: "all" }, 2000);
   const status = useAnswer("status.json");
@@ -190,7 +190,7 @@ function IncidentLine({ of: one, isOpen }: { of: Incident; isOpen: boolean }) {
   );
 }
 
-/** All that is known of a failure. `isOwn`: it stands where its task and its error are told already. */
+/** Shows the details of a failure. Set `isOwn` on the task's own page, which already shows its key and error. */
 export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?: boolean }) {
   const { key, worker, atMs, log } = one;
   const facts: [string, ComponentChildren][] = [];

@@ -1,10 +1,10 @@
-// All that failed in one list, whether it was a task or a call of a map, and the kinds of errors in it:
-// "row 7 is empty" and "row 9 is empty" are one. Knows no page.
+// Merges failed tasks and failed map calls into one list, and groups them by kind of error. For example,
+// "row 7 is empty" and "row 9 is empty" are of the same kind.
 import { errorKind, type Failure, type Failures, type MapStatus } from "@acme/protocol/dashboard";
 
 /** A task or a call that failed. */
 export interface Incident {
-  /** From the first failure on. */
+  /** The sequence number, counted from the first failure. */
   readonly number: number;
   readonly name: string;
   readonly function: string;
@@ -12,23 +12,23 @@ export interface Incident {
   /** The id of its {@link Kind}. */
   readonly kind: string;
   readonly traceback: string;
-  /** Null: not known, as the other fields too. */
+  /** Null if unknown. The same applies to the fields below. */
   readonly arguments: string | null;
   readonly worker: string | null;
   readonly atMs: number | null;
-  /** Of a task. */
+  /** The task's key, or null for a map call. */
   readonly key: string | null;
-  /** What it printed last, and the file with all of it. */
+  /** The last output of the call. `log` is the file with its full output. */
   readonly output: string | null;
   readonly log: string | null;
 }
 
-/** Failures of one function with the same words in their errors. */
+/** Failures of one function whose error messages differ only in their values. */
 export interface Kind {
   readonly id: string;
   readonly function: string;
   readonly error: string;
-  /** Of a map more calls may have failed than it tells of one by one. */
+  /** May exceed the length of `incidents`, because a map reports details for only some failed calls. */
   readonly count: number;
   readonly incidents: readonly Incident[];
 }
@@ -38,12 +38,12 @@ export function taskIncident(failure: Failure, number: number): Incident {
   return { ...failure, number, kind, name: failure.key, output: null, log: null };
 }
 
-/** How many there were, listed or not. */
+/** Counts the failed tasks and calls, including those for which no details were kept. */
 export function failedIn({ count, callCount }: Failures, maps: readonly MapStatus[]) {
   return { tasks: count, calls: callCount ?? maps.reduce((sum, { failed }) => sum + failed, 0) };
 }
 
-/** First what failed first. Calls are told in that order too, but not when, and come after tasks. */
+/** Lists the failures, oldest first. Map calls have no timestamps, so they come after all tasks. */
 export function incidentsOf(tasks: Failures, maps: readonly MapStatus[]): Incident[] {
   let number = tasks.count;
   const all = tasks.failures.map((failure, i) => taskIncident(failure, number - i)).reverse();
@@ -68,7 +68,7 @@ export function incidentsOf(tasks: Failures, maps: readonly MapStatus[]): Incide
   return all;
 }
 
-/** Most frequent first. */
+/** Groups failures by kind, most frequent first. */
 export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus[]): Kind[] {
   const kinds = new Map<
     string,
@@ -89,7 +89,7 @@ export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus
     for (const { kind, count } of told) {
       const known = kindAt(`${name}: ${kind}`, name, kind);
       known.count += count;
-      // What the others say is not known.
+      // Some of the messages are unknown, so show the general pattern.
       if (known.count > known.some.length) known.error = kind;
     }
   }
@@ -105,7 +105,7 @@ const kindId = (name: string, error: string): string => `${name}: ${errorKind(er
 
 export const firstLine = (text: string): string => text.trim().split("\n", 1)[0] as string;
 
-/** Whether a text is in any of an incident's, whatever the case. */
+/** Whether any text field of the incident contains `text`, ignoring case. */
 export function mentions(incident: Incident, text: string): boolean {
   const wanted = text.trim().toLowerCase();
   const { name, function: called, error, traceback, arguments: inputs, worker } = incident;

@@ -1,8 +1,7 @@
-// What a report can tell of a task that it has no details of: what its graph shows. Knows neither the page
-// nor how reports are read.
+// Derives a task's details from the graph, for performance reports that did not record them.
 import type { GraphView, RelatedTasks, TaskDetails } from "@acme/protocol/dashboard";
 
-/** Undefined: the graph does not have it, or shows functions. */
+/** Returns undefined if the task is not in the graph, or if the graph is grouped by function. */
 export function taskInGraph(graph: GraphView, key: string | undefined): TaskDetails | undefined {
   const place = graph.nodes.findIndex(({ name }) => name === key);
   const node = graph.nodes[place];

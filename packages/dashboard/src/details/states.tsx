@@ -1,5 +1,4 @@
-// States of tasks as people say them, and what colour they have. Dask's names stay what scheduler and
-// programs use; one that is new here is shown as it is.
+// The labels and colours of Dask's task states. An unknown state is shown under its own name.
 import type { Tone } from "../shell/parts.js";
 
 interface Look {
@@ -21,7 +20,7 @@ export const stateLooks: Readonly<Record<string, Look>> = {
 
 export const lookOf = (state: string): Look => stateLooks[state] ?? { words: state, tone: "soft" };
 
-/** With its colour beside it. */
+/** Shows a state's label beside its colour. */
 export function State({ of: state }: { of: string }) {
   const { words, tone } = lookOf(state);
   return (

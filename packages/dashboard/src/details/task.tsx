@@ -1,4 +1,5 @@
-// One task: in which state it is and why, what it needs and who needs it, where it ran, what became of it.
+// The details of one task: its state and the reason for it, its dependencies and dependents, its workers
+// and its history.
 import type { RelatedTasks, TaskDetails } from "@acme/protocol/dashboard";
 import { useEffect } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
@@ -17,11 +18,11 @@ import { IncidentStory } from "./failures.js";
 import { taskIncident } from "./incidents.js";
 import { State } from "./states.js";
 
-/** `?key=…`, or a bar of the task stream as `task.json` knows it. */
+/** The query is `?key=…`, or identifies a bar of the task stream in the form that `task.json` accepts. */
 export function TaskView({ query }: { query: URLSearchParams }) {
   const asked = useAnswer("task.json", Object.fromEntries(query));
   const key = asked.answer?.key;
-  // What a bar stands for changes as the stream goes on; whoever has opened a task wants that one.
+  // Switch to the key, because a bar may refer to another task as the stream advances.
   useEffect(() => {
     if (key !== undefined && !query.has("key")) location.replace(linkTo("task", { key }));
   }, [key, query]);

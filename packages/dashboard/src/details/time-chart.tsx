@@ -1,5 +1,4 @@
-// A number over time as a line, with the value at the cursor above it, else the latest. Knows neither what
-// it means nor where it comes from.
+// A line chart of a metric over time. The heading shows the value at the cursor, or else the latest value.
 import type { History } from "@acme/protocol/dashboard";
 import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
@@ -11,7 +10,7 @@ interface Line {
   readonly history: History;
   readonly column: string;
   readonly format: (value: number | null) => string;
-  /** The top of the axis, even if no value comes near it. */
+  /** The y axis extends at least to this value. */
   readonly most: number;
 }
 

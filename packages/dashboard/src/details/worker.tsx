@@ -1,4 +1,4 @@
-// One worker: why it idles, what it runs and what it holds, how busy it was, and what it has logged.
+// The details of one worker: why it is idle, its tasks and results, its past load and its log.
 import type { WorkerDetails } from "@acme/protocol/dashboard";
 import { LogLines } from "../events/log-lines.js";
 import { useAnswer, useInquirer } from "../shell/asking.js";
@@ -7,7 +7,7 @@ import { Answer, Facts, FunctionName } from "../shell/parts.js";
 import { Related } from "./task.js";
 import { TimeChart } from "./time-chart.js";
 
-/** `?address=…`; `&at=…`: a time of which the reader wants the log. */
+/** Shows the worker `?address=…`. The optional `&at=…` scrolls the log to that time. */
 export function WorkerView({ query }: { query: URLSearchParams }) {
   const address = query.get("address") ?? "";
   const asked = useAnswer("worker.json", { address }, 2000);

@@ -1,4 +1,4 @@
-// The scheduler's log: who came and went, what was lost, what it warns of.
+// The scheduler's event log: connections, disconnections, losses and warnings.
 import { useAnswer, useInquirer } from "../shell/asking.js";
 import { Answer, Panel } from "../shell/parts.js";
 import { LogLines } from "./log-lines.js";

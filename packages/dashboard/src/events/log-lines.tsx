@@ -1,5 +1,4 @@
-// Lines of a log that somebody searches: by text and by level, latest first, with times of the reader's
-// clock. Knows neither whose log it is nor where it comes from.
+// Shows log lines, latest first and in local time, with filters for text and level.
 import type { Notice } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -9,7 +8,7 @@ import { SearchField, WorkerLink } from "../shell/parts.js";
 const shownAtOnce = 500;
 type Rank = (typeof ranks)[number];
 
-/** @param props.aroundMs - a time that the reader has come for */
+/** @param props.aroundMs - the time to scroll to and highlight */
 export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | undefined }) {
   const [text, setText] = useState("");
   const [least, setLeast] = useState<Rank>("debug");
@@ -47,7 +46,7 @@ export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | und
   );
 }
 
-/** Workers can be opened. */
+/** Turns worker addresses into links. */
 const withLinks = (text: string): ComponentChildren[] =>
   text
     .split(/(?<=\bworker )([a-z]+:\/\/[^\s,;)]+)/)
@@ -57,7 +56,7 @@ function Lines({ of: lines, aroundMs }: { of: readonly Notice[]; aroundMs: numbe
   const near = useRef<HTMLLIElement>(null);
   useEffect(() => near.current?.scrollIntoView({ block: "center" }), [aroundMs]);
   if (lines.length === 0) return <p class="soft">No matching lines.</p>;
-  // The last that was written before that time.
+  // Find the last line written before `aroundMs`.
   const place = aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
   return (
     <ol class="log">

@@ -1,5 +1,5 @@
-// The drawing of a graph: boxes and lines in an element that scrolls, so that wheel, fingers and keys move it
-// as they move any page. Ctrl and the wheel, + and − zoom; arrows go from box to box.
+// Draws a graph in a scrollable element, so that wheel, touch and keys pan it like any page. Ctrl+wheel, +
+// and − zoom, and the arrow keys move between nodes.
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -10,7 +10,7 @@ import { Meter } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { type Box, type Drawing, layOut, type Point } from "./layout.js";
 
-/** As wide as the longest name, within reason. */
+/** Returns the size of a node's box, which fits the longest name up to a limit. */
 function boxOf({ of, nodes }: GraphView): Box {
   if (of === "functions") return { width: 200, height: 52 };
   const longest = Math.max(...nodes.map((node) => shortName(node).length));
@@ -22,14 +22,14 @@ const space: Readonly<Record<GraphView["of"], Box>> = {
   functions: { width: 70, height: 18 },
 };
 
-/** Around the drawing, as graph.css has it. */
+/** The margin around the drawing. Must match graph.css. */
 const margin = 16;
 
-/** Smaller text cannot be read: from there on boxes have the colours of their states instead. */
+/** Text is unreadable below this scale, so boxes show the colours of their states instead. */
 const readableScale = 0.7;
 const zoomStep = 1.25;
 
-/** `children`: what stands above the drawing, before what zooms it. */
+/** Draws the graph. `children` appear in the toolbar, before the zoom buttons. */
 export function Canvas(props: {
   of: GraphView;
   chosen: string | null;
@@ -101,7 +101,7 @@ const linkOf = ({ of }: GraphView, { name }: GraphNode, chosen: string | null): 
   return linkTo("graph", name === chosen ? {} : { function: name });
 };
 
-/** Laid out anew only when there are other boxes or lines, not when tasks have gone on. */
+/** Computes the layout, and recomputes it only when nodes or edges change, not when task states do. */
 function useDrawing(graph: GraphView): Drawing {
   const structure = useMemo(
     () => JSON.stringify([graph.nodes.map(({ name }) => name), graph.edges]),
@@ -118,13 +118,13 @@ function useDrawing(graph: GraphView): Drawing {
   );
 }
 
-/** As large as there is room for, until somebody zooms. */
+/** Manages the zoom. The drawing is fitted to the available space until the user zooms. */
 function useZoom(host: RefObject<HTMLElement | null>, { width, height }: Drawing) {
   const [chosen, setChosen] = useState<number | null>(null);
   const [room, setRoom] = useState({ width, height });
   useLayoutEffect(() => {
     const element = host.current as HTMLElement;
-    // It is as high as the drawing, up to what styles allow.
+    // The element grows with the drawing, so the available height is its CSS `max-height`.
     const measure = () => {
       const height = Number.parseFloat(getComputedStyle(element).maxHeight) - 2 * margin;
       setRoom({ width: element.clientWidth - 2 * margin, height });
@@ -164,7 +164,7 @@ function useZoom(host: RefObject<HTMLElement | null>, { width, height }: Drawing
   return { scale, zoom, showAll: () => setChosen(whole) };
 }
 
-/** A mouse takes hold of the ground; fingers scroll without help. */
+/** Pans the drawing when the mouse drags its background. Touch scrolling works natively. */
 function useDragging(host: RefObject<HTMLElement | null>): void {
   useEffect(() => {
     const element = host.current as HTMLElement;
@@ -195,7 +195,7 @@ interface NodeProps {
   readonly at: Point;
   readonly place: number;
   readonly link: string;
-  /** Tasks of a function need others of it: there is no line for that. */
+  /** Whether tasks of this function depend on each other. No edge is drawn for that. */
   readonly needsItself: boolean;
 }
 
@@ -243,14 +243,14 @@ function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
   );
 }
 
-/** A key without what nobody can read: `inc-1f0c…-7` is `inc-7`, `('x-1f0c…', 2, 0)` is `x (2, 0)`. */
+/** Removes the hash from a key: `inc-1f0c…-7` becomes `inc-7`, and `('x-1f0c…', 2, 0)` becomes `x (2, 0)`. */
 function shortName({ name, function: called }: GraphNode): string {
   const chunk = /^\(.*?['"],\s*(.+?),?\)$/.exec(name)?.[1];
   if (chunk !== undefined) return `${called} (${chunk})`;
   return name.replace(/[-_](?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{16,})/, "");
 }
 
-/** So many hide each other: those of the box at hand are what one sees. */
+/** More edges than this obscure each other, so only the edges of the active node stand out. */
 const manyLines = 600;
 
 interface LinesProps {
@@ -259,7 +259,7 @@ interface LinesProps {
   readonly host: RefObject<HTMLElement | null>;
 }
 
-/** Lines of the same width are one path: there may be thousands. */
+/** Draws the edges. There may be thousands, so edges of the same width share one SVG path. */
 function Lines({ of: graph, drawing, host }: LinesProps) {
   const near = useNear(host);
   const { width, height, edges: ways } = drawing;
@@ -288,7 +288,7 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
   );
 }
 
-/** Place of the box that somebody points at or has walked to; −1: none. */
+/** Returns the index of the hovered or focused node, or −1 if there is none. */
 function useNear(host: RefObject<HTMLElement | null>): number {
   const [near, setNear] = useState(-1);
   useEffect(() => {
@@ -305,7 +305,7 @@ function useNear(host: RefObject<HTMLElement | null>): number {
   return near;
 }
 
-/** Leaves and arrives level, as one reads. */
+/** Returns an SVG path through the points that is horizontal at each point. */
 const curve = (way: readonly Point[]): string =>
   way
     .map(({ x, y }, i) => {
@@ -340,7 +340,7 @@ const steps: Readonly<Record<string, Point>> = {
   ArrowDown: { x: 0, y: 1 },
 };
 
-/** The nearest box in that direction; the same one if there is none. */
+/** Returns the nearest node in the direction of `step`, or `from` if there is none. */
 function nextBox(nodes: readonly Point[], from: number, step: Point): number {
   const start = nodes[from] as Point;
   let best = from;

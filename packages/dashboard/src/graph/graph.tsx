@@ -1,5 +1,5 @@
-// What needs what: tasks while there are few, else functions with the numbers of their tasks. One function
-// can be shown with all that it needs and all that needs it; a click on a task opens it.
+// The dependency graph view. It shows single tasks if there are few, and otherwise groups them by function.
+// Clicking a task opens its details.
 import type { GraphView as Graph, GraphNode, Status } from "@acme/protocol/dashboard";
 import { useMemo } from "preact/hooks";
 import { useAnswer, useFunctionColours, useRepeated } from "../shell/asking.js";
@@ -9,19 +9,20 @@ import { linkTo } from "../shell/views.js";
 import { Canvas } from "./canvas.js";
 import { relativesOf } from "./layout.js";
 
-/** `?function=…` shows one function, and what it has to do with. */
+/** `?function=…` limits the graph to one function with its dependencies and dependents. */
 export function GraphView({ query }: { query: URLSearchParams }) {
   const chosen = query.get("function");
   const asked = useRepeated({
     name: "graph",
     ask: (source) => source.ask("graph.json"),
-    // The scheduler goes through all tasks for it: of a hundred thousand, every ten seconds.
+    // Each request makes the scheduler scan all tasks, so poll large graphs less often: every 10 s for
+    // 100,000 tasks.
     pauseMs: ({ total }) => Math.min(60_000, Math.max(3000, total / 10)),
   });
   const status = useAnswer("status.json").answer;
   const graph = asked.answer;
   const functions = graph?.of === "functions" ? status?.functions : undefined;
-  // Drawn anew only when it has changed: a second is short for some hundred boxes.
+  // Redraw only after a change. Drawing hundreds of nodes every second would be too slow.
   const shown = useMemo(
     () => graph && <Shown graph={withLatest(graph, functions)} chosen={chosen} />,
     [graph, functions, chosen],
@@ -30,7 +31,7 @@ export function GraphView({ query }: { query: URLSearchParams }) {
   return <Answer of={asked}>{({ nodes }) => (nodes.length === 0 ? <Empty /> : shown)}</Answer>;
 }
 
-/** How far functions are is known from a newer answer than what they need. */
+/** Updates the functions' task counts from the status, which is polled more often than the graph. */
 function withLatest(graph: Graph, functions: Status["functions"] = []): Graph {
   if (graph.of === "tasks") return graph;
   const latest = new Map(functions.map(({ name, states }) => [name, states]));
@@ -121,7 +122,7 @@ function functionsOf({ nodes }: Graph): [string, number][] {
 
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
-/** In the order of names, so that `load-2` stands above `load-10`. */
+/** Returns the subgraph around the chosen function, with nodes in natural order (`load-2` before `load-10`). */
 function partAround(graph: Graph, chosen: string | null): Graph {
   const { nodes, edges } = graph;
   const places = nodes.flatMap((node, i) =>

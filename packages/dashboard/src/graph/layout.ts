@@ -1,6 +1,6 @@
-// Where the boxes of a graph stand: what needs others stands to their right. Parts that have nothing to do
-// with each other are laid out by themselves and put side by side, since a thousand tasks without inputs are
-// one column else. Knows no page, and takes less than a second for some hundred boxes.
+// Lays out a graph with dependents to the right of their dependencies. Connected components are laid out
+// separately and placed side by side, or a thousand independent tasks would form one column. A few hundred
+// nodes take less than a second.
 
 import type { GraphView } from "@acme/protocol/dashboard";
 import { addTo, getOrInsert } from "@acme/runtime/values";
@@ -21,18 +21,18 @@ export interface Point {
 export interface Drawing extends Box {
   /** Centre of each node, in the order of the nodes. */
   readonly nodes: readonly Point[];
-  /** Way of each edge, in the order of the edges; empty if it leads from a node to itself. */
+  /** The points of each edge, in the order of the edges. Empty for a self-loop. */
   readonly edges: readonly (readonly Point[])[];
 }
 
-/** `space`: between boxes, and between columns. `shape`: width of the page for each pixel of its height. */
+/** `space` is the gap between boxes and between columns. `shape` is the page's width divided by its height. */
 export interface LayoutRules {
   readonly box: Box;
   readonly space: Box;
   readonly shape: number;
 }
 
-/** A part that is connected within itself. */
+/** The layout of one connected component. */
 interface Piece extends Box {
   readonly nodes: readonly (readonly [place: number, at: Point])[];
   readonly edges: readonly (readonly [place: number, way: readonly Point[]])[];
@@ -88,7 +88,7 @@ function layOutPart(part: Part, edges: readonly Edge[], { box, space, shape }: L
     nodesep: space.height,
     edgesep: space.height / 2,
     ranksep: space.width,
-    // Its usual ranker takes half a minute for what this one does in a fraction of a second.
+    // The default ranker takes half a minute on graphs that this ranker handles in under a second.
     ranker: "tight-tree",
   } as never);
   for (const node of part.nodes) graph.setNode(String(node), { ...box } as never);
@@ -98,9 +98,9 @@ function layOutPart(part: Part, edges: readonly Edge[], { box, space, shape }: L
   }
   layout(graph);
   const { width, height } = graph.graph() as Box;
-  // A few high columns have room between them for their lines.
+  // Widen a tall, narrow layout to leave room for the edges between its columns.
   const stretch = Math.max(1, Math.min(5, (height * shape) / 4 / width));
-  // The library cares for lines, not for the order of boxes, and often has the first at the bottom.
+  // The library ignores the order of nodes and often puts the first at the bottom. If so, flip the layout.
   const first = graph.node(String(only)) as Point;
   const column = part.nodes.filter((node) => graph.node(String(node))?.x === first.x);
   const isUpsideDown = first.y > (graph.node(String(column.at(-1))) as Point).y;
@@ -122,12 +122,13 @@ function layOutPart(part: Part, edges: readonly Edge[], { box, space, shape }: L
   };
 }
 
-/** The library takes seconds for more. */
+/** With more edges than this, the layout library takes seconds. */
 const mostEdges = 1000;
 
 /**
- * Those that decide in which column boxes stand: all while they are few. Where each of a hundred tasks needs
- * each of a hundred others, a task stands right of the last that it needs, and left of the first that needs it.
+ * Selects the edges to pass to the layout library. If there are too many, as in an all-to-all exchange,
+ * each node keeps only the edges to its nearest dependency and its nearest dependent, which determine its
+ * column.
  */
 function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Iterable<number> {
   if (places.length <= mostEdges) return places;
@@ -140,7 +141,7 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
   const depthOf = (node: number): number => {
     const known = depths.get(node);
     if (known !== undefined) return known;
-    // For functions that need each other.
+    // Stops the recursion if functions depend on each other in a cycle.
     depths.set(node, 0);
     const depth = Math.max(0, ...(needs.get(node) ?? []).map((from) => depthOf(from) + 1));
     depths.set(node, depth);
@@ -150,7 +151,10 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
     const [from, to] = edges[place] as Edge;
     return depthOf(to) - depthOf(from);
   };
-  /** For each box at that end; of several, another for each, so that lines do not all begin at one box. */
+  /**
+   * Picks each node's shortest outgoing (0) or incoming (1) edge. Ties rotate, so that the edges do not all
+   * meet at one node.
+   */
   const shortest = (end: 0 | 1): number[] => {
     const known = new Map<number, number[]>();
     for (const place of places) {
@@ -165,7 +169,7 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
   return new Set([...shortest(0), ...shortest(1)]);
 }
 
-/** Leaves and reaches boxes in the middle of their sides, where the library may take a corner. */
+/** Moves the ends of an edge to the middle of the boxes' sides. The library may attach them to corners. */
 function betweenSides(
   way: readonly Point[],
   [from, to]: readonly [Point, Point],
@@ -176,7 +180,7 @@ function betweenSides(
   return [start, ...way.slice(1, -1), { x: to.x - side, y: to.y }];
 }
 
-/** Puts pieces into rows, tall ones first, so that all of them have about the shape of the page. */
+/** Packs components into rows, tallest first, so that the drawing has roughly the page's aspect ratio. */
 function shelve(pieces: readonly Piece[], { space, shape }: LayoutRules) {
   const gap = { x: space.width / 2, y: 2 * space.height };
   const area = pieces.reduce(
@@ -197,7 +201,7 @@ function shelve(pieces: readonly Piece[], { space, shape }: LayoutRules) {
   let width = 0;
   for (const i of order) {
     const piece = pieces[i] as Piece;
-    // What is much lower than its row leaves holes in it.
+    // A component much shorter than its row would waste space, so it also starts a new row.
     if (x > 0 && (x + piece.width > limit || 3 * piece.height < rowHeight)) {
       x = 0;
       y += rowHeight + gap.y;
@@ -211,7 +215,7 @@ function shelve(pieces: readonly Piece[], { space, shape }: LayoutRules) {
   return { corners, width, height: y + rowHeight };
 }
 
-/** What a node needs, directly or not, and what needs it; with the node itself. */
+/** Returns the chosen nodes with their transitive dependencies and dependents. */
 export function relativesOf(chosen: readonly number[], edges: readonly Edge[]): Set<number> {
   const reached = (from: 0 | 1, to: 0 | 1) => {
     const next = new Map<number, number[]>();

@@ -1,4 +1,4 @@
-// What programs tell of their work: maps with their failed calls and results, and jobs of batch systems.
+// Shows the maps and batch jobs that clients report to the scheduler.
 import type { JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import { clock, count, duration, number } from "../shell/formats.js";
 import { endWords, unfinishedCalls } from "../shell/map-end.js";
@@ -38,7 +38,7 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   );
 }
 
-/** What somebody who comes back to the page wants to know first. */
+/** The summary of a finished map, shown at the top of the overview. */
 export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   const endedMs = map.endedMs ?? atMs;
   return (
@@ -52,7 +52,7 @@ export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
         </span>
       </p>
       <Counts of={map} hasEnded />
-      {/* Only the folder knows those, and it is read after the cluster has gone. */}
+      {/* Such calls are recorded only in the run folder, which is read after shutdown. */}
       {unfinishedCalls(map) > 0 && map.folder !== null ? (
         <p class="soft">
           Calls that ended while it was stopping may not be counted. Their results are kept.

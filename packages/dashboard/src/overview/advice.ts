@@ -1,5 +1,5 @@
-// What is odd, and what to do about it, in the order of its weight. Each advice leads to its reason. Knows
-// numbers, and no page.
+// Detects problems in the cluster's status and suggests remedies, most serious first. Each piece of advice
+// links to the view with the details.
 import {
   type Failures,
   type History,
@@ -21,7 +21,7 @@ export interface Advice {
 
 export interface Known {
   readonly status: Status;
-  /** All of them, or the first. */
+  /** May be only the first workers of a large cluster. */
   readonly workers: readonly WorkerStatus[];
   readonly failures: Failures | undefined;
   readonly history: History | undefined;

@@ -1,4 +1,4 @@
-// How far each function is, and where the time goes.
+// The table of progress and compute time for each function.
 import type { Status } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { duration, number, percent } from "../shell/formats.js";
@@ -16,13 +16,13 @@ import {
 interface FunctionsProps {
   readonly status: Status;
   readonly bars: StreamBars | undefined;
-  /** Fewer rows and columns. */
+  /** Whether to show fewer rows and columns. */
   readonly isBrief?: boolean;
 }
 
 const briefRows = 12;
 
-/** First those that have tasks, then those that had. */
+/** Lists the functions with current tasks, followed by those whose tasks have been forgotten. */
 export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps) {
   const { functionCount } = status;
   const live = functionProgress(status);
@@ -63,7 +63,7 @@ export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps
 interface RowNumbers extends Progress {
   readonly name: string;
   readonly durationMs: number | null;
-  /** Some of its tasks fit no worker. */
+  /** Whether some of the function's tasks have no suitable worker. */
   readonly isStuck: boolean;
 }
 

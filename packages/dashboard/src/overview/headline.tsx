@@ -1,4 +1,4 @@
-// The first line of the overview: how far it is, how fast it goes, and what it takes.
+// The top row of the overview: progress, throughput and memory use.
 import { openTasks, type Status } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
@@ -9,7 +9,7 @@ import { progressOf, speed } from "./numbers.js";
 
 interface HeadlineProps {
   readonly status: Status;
-  /** Of a report: its speed is that of the whole run. */
+  /** The task stream of a report or a finished run. If set, throughput is averaged over the whole run. */
   readonly recorded: StreamBars | null;
 }
 
@@ -80,7 +80,7 @@ interface TileProps {
   readonly tone?: Tone | undefined;
 }
 
-/** The colour is that of the bar above. */
+/** One figure of the headline. `tone` matches its segment of the progress bar. */
 const Tile = ({ name, value, note, tone }: TileProps) => (
   <div>
     <dt>
@@ -92,11 +92,11 @@ const Tile = ({ name, value, note, tone }: TileProps) => (
   </div>
 );
 
-/** What most of the waiting tasks wait for. */
+/** Describes what most of the waiting tasks are waiting for. */
 function waitingFor({ tasks, workerCount }: Status, all: number): string {
   const { waiting = 0, queued = 0, "no-worker": homeless = 0 } = tasks;
   if (workerCount === 0 && queued + homeless > 0) return "for a worker";
-  // Calls of a map that have no task of their own yet.
+  // Most are map calls that have not been submitted as tasks yet.
   if (all > 2 * openTasks(tasks)) return "to be submitted";
   if (all === 0 || waiting + queued + homeless === 0) return "";
   if (homeless > waiting + queued) return "for a suitable worker";
@@ -115,7 +115,7 @@ function timeLeft(
 
 const spanMs = 5000;
 
-/** Over the last seconds: single answers jump. */
+/** Returns tasks per second, averaged over the last few seconds to smooth out noise. */
 function useSpeed(status: Status): number | null {
   const answers = useRef<Status[]>([]);
   const { current } = answers;

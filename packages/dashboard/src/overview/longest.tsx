@@ -1,5 +1,4 @@
-// The tasks and calls that have been running longest, with their inputs: the one that holds up a map is
-// found here.
+// Lists the longest-running tasks and calls with their inputs, to help find the call that delays a map.
 import type { LongRun } from "@acme/protocol/dashboard";
 import { duration } from "../shell/formats.js";
 import { FunctionName, Panel, TaskLink, WorkerLink } from "../shell/parts.js";

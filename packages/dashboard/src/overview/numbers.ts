@@ -1,5 +1,5 @@
-// The numbers of the overview, all from one answer of the scheduler, so that they agree with each other:
-// done, running, waiting and failed are always all tasks. Pure, and knows no page.
+// Computes the overview's figures from a single scheduler response, so that done, running, waiting and
+// failed always add up to the total.
 import {
   type FunctionStatus,
   type Status,
@@ -11,27 +11,27 @@ import {
 export interface Progress {
   readonly done: number;
   readonly running: number;
-  /** For inputs, a thread or a worker. */
+  /** Tasks waiting for dependencies, a thread or a worker. */
   readonly waiting: number;
   readonly failed: number;
   readonly all: number;
 }
 
-/** Threads that have a task: their sum over all workers is that of the status. */
+/** Counts a worker's busy threads. The sum over all workers equals `Status.busyThreads`. */
 export const busyThreads = ({ threads, processing }: WorkerStatus): number =>
   Math.min(threads, processing);
 
 const silentMs = 30_000;
 
-/** How long a worker has said nothing, if that is odd, else 0. */
+/** Returns how long a worker has been unresponsive, or 0 if it was seen recently. */
 export function silenceOf({ lastSeenMs }: WorkerStatus, nowMs: number): number {
   return nowMs - lastSeenMs > silentMs ? nowMs - lastSeenMs : 0;
 }
 
-/** Since the start of the scheduler, forgotten tasks too. */
+/** Counts all tasks since the scheduler started, including forgotten tasks. */
 export function progressOf(status: Status): Progress {
   const { done, failed, open } = totalsOf(status);
-  // Workers are given more tasks than they have threads; those that wait there wait.
+  // Workers are assigned more tasks than they have threads. The surplus counts as waiting.
   const running = Math.min(status.busyThreads, status.tasks.processing ?? 0, open);
   return { done, running, waiting: open - running, failed, all: done + failed + open };
 }
@@ -41,8 +41,9 @@ export interface FunctionProgress extends Progress {
 }
 
 /**
- * The threads at work are shared by functions as their tasks are at workers, where nobody says which of them
- * run: exact, unless workers have more tasks than threads.
+ * Returns the progress of each function. The scheduler does not know which assigned tasks are running, so
+ * busy threads are divided in proportion to assigned tasks. This is exact unless workers have more tasks
+ * than threads.
  */
 export function functionProgress(status: Status): readonly FunctionProgress[] {
   const { running } = progressOf(status);
@@ -59,7 +60,7 @@ export function functionProgress(status: Status): readonly FunctionProgress[] {
   });
 }
 
-/** Of a function whose tasks nobody wants any more: what its runs came to. */
+/** The totals of a function whose tasks have all been forgotten. */
 export interface PastFunction {
   readonly name: string;
   readonly done: number;
@@ -67,7 +68,7 @@ export interface PastFunction {
   readonly spentMs: number;
 }
 
-/** Functions that the scheduler has forgotten, and the task stream has not: most time first. */
+/** Lists the functions that remain only in the task stream, by descending compute time. */
 export function pastFunctions(
   { functions, outcomes = [] }: Status,
   told: Pick<Timeline, "functions" | "spent">,
@@ -80,7 +81,7 @@ export function pastFunctions(
     one[kind === "compute" ? "done" : "failed"] += count;
     one.spentMs += ms;
   }
-  // Runs are not what users count: a task may be tried again, or make many calls.
+  // Prefer counts of outcomes to counts of runs, because a task may be retried or make many calls.
   const counted = new Map(outcomes.map((one) => [one.name, one]));
   return past
     .map((one) => ({ ...one, ...counted.get(one.name) }))
@@ -88,7 +89,7 @@ export function pastFunctions(
     .sort((a, b) => b.spentMs - a.spentMs);
 }
 
-/** Tasks per second between two answers; null: they tell nothing of it. */
+/** Returns tasks per second between two status responses, or null if they cannot be compared. */
 export function speed(before: Status | undefined, now: Status): number | null {
   if (before === undefined || before.id !== now.id || now.atMs <= before.atMs) return null;
   const ended = (status: Status) => totalsOf(status).done + totalsOf(status).failed;

@@ -1,4 +1,4 @@
-// Numbers of the whole cluster over time: whether it is at work, how fast, and whether memory lasts.
+// Charts of the cluster's busy threads, throughput and memory over time.
 import type { Status } from "@acme/protocol/dashboard";
 import { TimeChart } from "../details/time-chart.js";
 import { useAnswer } from "../shell/asking.js";

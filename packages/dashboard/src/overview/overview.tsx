@@ -1,4 +1,4 @@
-// The first view: what runs, where time goes, what failed, and what to do.
+// The default view: progress, task stream, failures and advice.
 import type { Status } from "@acme/protocol/dashboard";
 import { useAnswer, useInquirer, useRepeated } from "../shell/asking.js";
 import { endedMap } from "../shell/map-end.js";
@@ -22,7 +22,7 @@ export function Overview() {
 
 interface SeenProps {
   readonly status: Status;
-  /** The cluster has shut down: what only tells of its present is left out. */
+  /** Whether the cluster has shut down. If so, panels about its live state are hidden. */
   readonly isFinal: boolean;
 }
 
@@ -73,7 +73,7 @@ function Seen({ status, isFinal }: SeenProps) {
   );
 }
 
-/** All of them: a status lists only the first. */
+/** Returns all workers, with an extra request if the list in the status is truncated. */
 export function useWorkers({ workers, workerCount }: Status): Status["workers"] {
   const isCut = workerCount > workers.length;
   const { answer } = useRepeated({

@@ -1,4 +1,4 @@
-// The task stream with what it needs to know of the cluster: the present, and the names of workers.
+// The task stream panel, which supplies the stream with the current time and the workers' names.
 import { openTasks, type Status } from "@acme/protocol/dashboard";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { useInquirer } from "../shell/asking.js";
@@ -38,14 +38,15 @@ export function Stream({ status, workers, room = 360 }: StreamProps) {
 const frameMs = 250;
 
 /**
- * Since the start of the scheduler. It goes on between two answers, but not without any; when nothing is left
- * to do it stays at the last run, so that one who comes in the morning sees the night.
+ * Returns the end of the time axis, in ms since the scheduler started. It advances between responses, but
+ * stops if they cease. On an idle cluster it stays at the last run, so that an overnight job is still
+ * visible in the morning.
  */
 function usePresent({ atMs, startedMs, tasks }: Status, lastMs: number): number {
   const { isRecorded } = useInquirer().source;
   const isAtWork = !isRecorded && openTasks(tasks) > 0;
   const [passedMs, setPassedMs] = useState(0);
-  // It begins anew with each answer.
+  // Restart the interpolation with each response.
   useEffect(() => {
     setPassedMs(0);
     if (!isAtWork) return;

@@ -1,4 +1,4 @@
-// `#/tasks`: the task stream with more room, and all functions.
+// The view `#/tasks`: a taller task stream and the full table of functions.
 
 import type { Status } from "@acme/protocol/dashboard";
 import { useAnswer } from "../shell/asking.js";

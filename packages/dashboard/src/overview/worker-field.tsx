@@ -1,5 +1,5 @@
-// Many workers in little room: a cell for each, filled from below as far as its threads work, with its memory
-// as a line at the left. Those in trouble have a frame. Point at one to see who it is; a click opens it.
+// A compact grid with one cell per worker. The fill level shows busy threads, a line on the left shows
+// memory, and a frame marks a problem. Hovering identifies the worker, and clicking opens its details.
 import type { WorkerStatus } from "@acme/protocol/dashboard";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { toneColour, useColours } from "../shell/colours.js";
@@ -16,7 +16,7 @@ interface FieldProps {
 const mostHeight = 220;
 const gap = 2;
 
-/** As large as they can be, from 18 pixels down to 5. */
+/** Returns the largest cell size between 5 and 18 pixels at which all workers fit. */
 function sizeOfCells(workers: number, width: number): number {
   for (let size = 18; size > 5; size--) {
     const perRow = Math.max(1, Math.floor(width / (size + gap)));

@@ -1,4 +1,4 @@
-// The workers: what each does, how much memory it has left, and which of them are in trouble.
+// Shows the workers with their activity, memory use and problems.
 import type { WorkerStatus } from "@acme/protocol/dashboard";
 import { useState } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
@@ -12,7 +12,7 @@ import { WorkerField } from "./worker-field.js";
 
 const fullMemory = 0.8;
 
-/** In a few words; null: it is well. */
+/** Describes a worker's problem briefly, or returns null if it is healthy. */
 function troubleOf(worker: WorkerStatus, nowMs: number): string | null {
   const { status, memoryBytes, memoryLimitBytes } = worker;
   const silence = silenceOf(worker, nowMs);
@@ -28,7 +28,7 @@ function troubleOf(worker: WorkerStatus, nowMs: number): string | null {
 }
 
 interface WorkersProps {
-  /** All of them. */
+  /** The complete list of workers. */
   readonly workers: readonly WorkerStatus[];
   readonly atMs: number;
   readonly bars: StreamBars | undefined;
@@ -37,7 +37,7 @@ interface WorkersProps {
 const fewWorkers = 16;
 const namedTroubles = 6;
 
-/** A row for each, or with many of them a field with a cell for each. */
+/** Shows a table of workers, or a compact grid if there are many. */
 export function Workers({ workers, atMs, bars }: WorkersProps) {
   if (workers.length === 0) {
     return <p class="soft">No workers are connected. Tasks wait for one.</p>;
@@ -82,7 +82,7 @@ const headings: Record<string, string> = {
   trouble: "activity",
 };
 
-/** What the columns are sorted by, most first. */
+/** The sort key of each column. Rows are sorted in descending order. */
 const orders = {
   worker: null,
   "at work": (worker) => share(busyThreads(worker), worker.threads),
@@ -142,7 +142,7 @@ function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & 
 interface RowProps {
   readonly worker: WorkerStatus;
   readonly atMs: number;
-  /** Names of functions with threads. */
+  /** The number of threads running each function. */
   readonly does: ReadonlyMap<string, number> | undefined;
 }
 
@@ -150,7 +150,7 @@ function Row({ worker, atMs, does }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const full = share(memoryBytes, memoryLimitBytes);
   const trouble = troubleOf(worker, atMs);
-  // What is over within a moment is never told of.
+  // Very short tasks are never reported as running.
   const others = busyThreads(worker) > 0 ? "short tasks" : trouble === null ? "idle" : "";
   const doing = [...(does ?? [])].map(([one, times]) => (times > 1 ? `${times} × ${one}` : one));
   return (
@@ -179,7 +179,7 @@ function Row({ worker, atMs, does }: RowProps) {
   );
 }
 
-/** `#/workers`: all of them; `?sort=…` names a column. */
+/** The view `#/workers`, which lists all workers. `?sort=…` selects the column to sort by. */
 export function WorkersView({ query }: { query: URLSearchParams }) {
   const status = useAnswer("status.json");
   const all = useAnswer("workers.json", {}, 2000);

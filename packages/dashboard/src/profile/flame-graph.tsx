@@ -1,5 +1,5 @@
-// d3-flame-graph as a component: it keeps what is enlarged and searched when newer samples come, and is
-// walked with arrows. The library writes into what it draws, and therefore gets a copy.
+// Wraps d3-flame-graph in a component that adds keyboard navigation and keeps the zoom and search when new
+// samples arrive. The library mutates its input, so it receives a copy.
 import type { ProfileNode } from "@acme/protocol/dashboard";
 import flamegraph, { type FlameGraph as Chart, type Frame } from "d3-flame-graph";
 import { select } from "d3-selection";
@@ -38,11 +38,11 @@ export function FlameGraph({ of: root, search }: { of: ProfileNode; search: stri
   );
 }
 
-/** The library's drawing in an element of the page. */
+/** A d3-flame-graph chart mounted in an element. */
 class Drawn {
   readonly #host: HTMLElement;
   readonly #chart: Chart<ProfileNode>;
-  /** Names of the calls that lead to the enlarged one. */
+  /** The path from the root to the zoomed call. */
   #enlarged: readonly string[] = [];
   #isNew = true;
 
@@ -116,7 +116,7 @@ const idOf = ({ name, file, line }: ProfileNode): string => `${name} ${file}:${l
 const pathOf = (call: Call): string[] =>
   call.parent === null ? [] : [...pathOf(call.parent), idOf(call.data)];
 
-/** As far as newer samples still have it. */
+/** Follows `path` as far as it still exists in the current samples. */
 function callAt(root: Call, path: readonly string[]): Call {
   let call = root;
   for (const id of path) {
@@ -137,7 +137,7 @@ function labelOf({ data }: Call, root: Call): string {
     .join("\n");
 }
 
-/** Code of the runtime and of installed packages steps back behind the reader's own; as in profile.css. */
+/** Mutes the colours of runtime and package code, so that user code stands out. Must match profile.css. */
 function colourOf({ data, highlight }: Call): string {
   if (highlight) return "#d68cf0";
   const { file, name } = data;

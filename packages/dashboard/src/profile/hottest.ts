@@ -1,5 +1,4 @@
-// Where the time of a profile goes, function by function: in the function itself, and with all that it calls.
-// Knows no page.
+// Computes the self time and total time of each function in a profile.
 import type { ProfileNode } from "@acme/protocol/dashboard";
 
 export interface Hot {
@@ -7,18 +6,18 @@ export interface Hot {
   readonly place: string;
   /** Samples in the function itself. */
   readonly own: number;
-  /** Samples in it and in what it called; one that calls itself counts once. */
+  /** Samples in the function and its callees. Recursive calls count once. */
   readonly whole: number;
 }
 
-/** `load.ts:12`, without the folders; empty where there is no file. */
+/** Formats a location as `load.ts:12`. Empty if there is no file. */
 export function placeOf({ file, line }: Pick<ProfileNode, "file" | "line">): string {
   if (file === "") return "";
   const name = file.slice(Math.max(file.lastIndexOf("/"), file.lastIndexOf("\\")) + 1);
   return line > 0 ? `${name}:${line}` : name;
 }
 
-/** Those with most time of their own first. */
+/** Lists the functions by descending self time. */
 export function hottest(root: ProfileNode): Hot[] {
   const sums = new Map<string, { name: string; place: string; own: number; whole: number }>();
   const above = new Set<string>();

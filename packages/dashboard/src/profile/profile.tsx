@@ -1,5 +1,5 @@
-// What functions do on workers, as samples show it: a flame graph, and those with most time of their own.
-// Workers take samples as long as somebody asks, so that this view goes on asking.
+// The profile view: a flame graph and the functions with the most self time. Workers sample only while
+// profiles are being requested, so the view keeps polling.
 import type { Profile, Status } from "@acme/protocol/dashboard";
 import { useMemo, useState } from "preact/hooks";
 import { useAnswer, useInquirer } from "../shell/asking.js";
@@ -49,7 +49,7 @@ const Sampled = ({ of: { samples, workers, workerCount } }: { of: Profile }) => 
   </>
 );
 
-/** In one sentence, and what would change it. */
+/** Explains why there are no samples and how to get some. */
 function whyNothing({ workers, workerCount }: Profile, status: Status | undefined): string {
   if (workerCount === 0) return "No samples: no workers are connected.";
   if (workers === 0) return "None of the selected workers is profiling.";

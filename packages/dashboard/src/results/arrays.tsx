@@ -1,5 +1,5 @@
-// Previews of the arrays that calls have returned: curves in one chart, and images on one colour scale.
-// The arrays come reduced with the report.
+// Previews the arrays that calls returned, as curves in one chart or images on one colour scale. The report
+// contains the arrays already downsampled.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import { shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
@@ -12,10 +12,10 @@ import { filteredText } from "./plots.js";
 import { colourLevels, colourOf, numberAxis } from "./result-charts.js";
 import type { Open, Run } from "./run.js";
 
-/** Until the reader asks for all. */
+/** The number of images shown before the user clicks "Show all". */
 const imagesShown = 16;
 const legendChars = 50;
-/** The points of a shorter curve are marked, so that one between two gaps is seen. */
+/** Curves with at most this many points get markers, so that a point between two gaps is visible. */
 const markedPoints = 30;
 
 interface Props {
@@ -78,7 +78,10 @@ function Group(props: Props) {
   );
 }
 
-/** A few curves are named by their inputs; many get the scale of the only input, or of the calls' numbers. */
+/**
+ * Colours the curves. A few curves get a legend of their inputs. Many get a colour scale by input if only
+ * one input varies, or else by call number.
+ */
 function curveColours(run: Run, previews: readonly ArrayPreview[]): ReturnType<typeof colourOf> {
   const [only, other] = run.inputs;
   if (previews.length > colourLevels) return colourOf(only && !other ? only : run.column("call"));

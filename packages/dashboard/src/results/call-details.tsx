@@ -1,5 +1,4 @@
-// One call of a report, beside the page: its inputs, results, error, arrays and log.
-// Knows nothing of the other calls.
+// A drawer with the details of one call: its inputs, results, error, arrays and log.
 
 import { sizeText } from "@acme/runtime/text";
 import { useEffect, useRef } from "preact/hooks";

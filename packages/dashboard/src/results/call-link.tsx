@@ -1,5 +1,4 @@
-// Names a call by its number and inputs, and opens its details.
-// Knows nothing of how those are shown.
+// A link that shows a call's number and inputs, and opens its details.
 import type { Open, Run } from "./run.js";
 
 export const CallLink = ({ run, row, open }: { run: Run; row: number; open: Open }) => (

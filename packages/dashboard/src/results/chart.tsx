@@ -1,17 +1,16 @@
-// A chart of Observable Plot that follows its width.
-// Knows nothing of what it shows.
+// An Observable Plot chart that is redrawn when its width changes.
 import { type PlotOptions, plot } from "@observablehq/plot";
 import { useEffect, useRef } from "preact/hooks";
 import { useWidth } from "../shell/parts.js";
 import type { Open } from "./run.js";
 
 interface Props {
-  /** What it shows, for screen readers. */
+  /** A description for screen readers. */
   readonly label: string;
   readonly options: (width: number) => PlotOptions;
-  /** It is drawn again when one of these changes. */
+  /** The chart is redrawn when any of these values changes. */
   readonly of: readonly unknown[];
-  /** Gets the `row` of the point that is clicked. */
+  /** Called with the `row` of the clicked point. */
   readonly open?: Open;
 }
 
@@ -21,7 +20,7 @@ export function Chart({ label, options, of, open }: Props) {
   useEffect(() => {
     if (width === 0) return;
     const chart = plot({ width, ariaLabel: label, style: { fontSize: "11px" }, ...options(width) });
-    // Before Plot's own listener, which would pin the tooltip instead.
+    // Listen in the capture phase, before Plot's own listener pins the tooltip.
     const click = (event: Event) => {
       const row = (chart.value as { row?: number } | null)?.row;
       if (row === undefined || open === undefined) return;

@@ -1,12 +1,12 @@
-// The failed calls of a report by cause, each with what its calls have in common.
-// The groups come with the report, and count all calls of the run.
+// Shows a report's failed calls by cause, with the inputs that they have in common. The groups are
+// precomputed from all calls of the run.
 import type { FailureGroup } from "@acme/protocol/dashboard";
 import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import type { Open, Run } from "./run.js";
 
-/** Of each cause, so many calls are named with their inputs. */
+/** The number of example calls listed for each cause. */
 const callsNamed = 3;
 
 export function Failures({ run, open }: { run: Run; open: Open }) {

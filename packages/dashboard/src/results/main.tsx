@@ -1,5 +1,4 @@
-// The report of a run begins here: it reads the data in its own file, and puts the sections in order.
-// Asks no scheduler.
+// The entry point of the results report: reads the data embedded in the HTML file and renders the sections.
 import type { ResultsPage } from "@acme/protocol/dashboard";
 import { render } from "preact";
 import { useMemo, useState } from "preact/hooks";

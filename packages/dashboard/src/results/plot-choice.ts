@@ -1,15 +1,14 @@
-// Chooses what a report plots, and on which scales, from the columns of its table.
-// Draws nothing.
+// Chooses a report's plots and scales from the columns of its table.
 import { type Column, extremesOf, type Run } from "./run.js";
 
-/** A heat map has at most so many values on a side. */
+/** The maximum number of values on each axis of a heat map. */
 const gridSide = 100;
-/** Small plots, one per input. */
+/** The maximum number of small plots, each of which shows one input. */
 export const plotsShown = 12;
-/** Of one plot; a page with more is slow to open. */
+/** The limit on points per plot. More would make the page slow to open. */
 export const pointsShown = 1_500;
 
-/** The columns whose values can be plotted, the most telling first. */
+/** Returns the columns that can be plotted, most informative first. */
 export function plottable(run: Run): Column[] {
   // Functions often return an input beside their results.
   const isInput = ({ values }: Column) =>
@@ -30,7 +29,7 @@ export function isGrid(x: Column, y: Column): boolean {
   return pairs.size > Math.max(width, height) && 2 * pairs.size >= width * height;
 }
 
-/** One plot, against one column or two. */
+/** The one or two columns that a result is plotted against. */
 export type Axes = readonly [x: Column, second?: Column];
 
 export function usualAxes({ inputs, ...run }: Pick<Run, "inputs" | "columns">): Axes[] {
@@ -40,7 +39,7 @@ export function usualAxes({ inputs, ...run }: Pick<Run, "inputs" | "columns">): 
   return inputs.slice(0, plotsShown).map((input) => [input]);
 }
 
-/** Positive values that span a factor of 100, most of them near the low end. */
+/** Whether a log scale fits: the values are positive, span a factor of 100, and are mostly near the low end. */
 export function isLogarithmic(values: readonly number[]): boolean {
   const sorted = Float64Array.from(values.filter(Number.isFinite)).sort();
   const [least = 0, median = 0, most = 0] = [0, (sorted.length - 1) >> 1, -1].map((at) =>
@@ -49,7 +48,7 @@ export function isLogarithmic(values: readonly number[]): boolean {
   return sorted.length > 2 && least > 0 && most >= 100 * least && median < 0.15 * most;
 }
 
-/** A sample without a period, which keeps the lowest and the highest value. */
+/** Samples the rows at irregular intervals, always keeping the lowest and highest value. */
 export function thinned(rows: readonly number[], column: Column): readonly number[] {
   if (rows.length <= pointsShown) return rows;
   const extremes = extremesOf(column, rows) ?? [];

@@ -1,5 +1,5 @@
-// A result against the inputs, with its lowest and highest value, and the reader's choice of other columns.
-// Shows the rows that pass the table's filter.
+// Plots a result against the inputs or against columns that the user selects, and lists its extremes. Only
+// rows that pass the table's filter are included.
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
@@ -25,7 +25,7 @@ export function Plots({ run, rows, open }: Props) {
     [run, x, second],
   );
   const hasResults = results[0]?.role === "result";
-  // Without numbers among the results, it would only push arrays or failures down.
+  // Without numeric results, this panel would only push the arrays or failures down the page.
   const isWanted = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
   if (result === undefined || !isWanted) return null;
   const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
@@ -107,7 +107,7 @@ function ResultChart({ run, rows, open, result, axes }: Props & { result: Column
   return <Chart label={label} options={options} of={[rows, result, axes]} open={open} />;
 }
 
-/** Which end is the best, only the reader knows. */
+/** Shows both the lowest and the highest value, since either could be the best. */
 function Extremes({ run, rows, open, result }: Props & { result: Column }) {
   const extremes = extremesOf(result, rows) ?? [];
   return (
@@ -126,7 +126,7 @@ function Choice(props: {
   label: string;
   of: readonly Column[];
   chosen: Column | undefined;
-  /** What no column stands for, if that can be chosen. */
+  /** The label of the option that selects no column. If omitted, there is no such option. */
   none?: string;
   onChange: (column: Column | undefined) => void;
 }) {

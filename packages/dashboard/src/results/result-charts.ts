@@ -1,5 +1,4 @@
-// The options of Observable Plot for a result against one input, or over a grid of two.
-// Which of them is drawn is decided elsewhere.
+// Builds the Observable Plot options for plotting a result against one input, or over a grid of two.
 import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
@@ -9,7 +8,7 @@ import { type Column, cellText, type Run } from "./run.js";
 export interface Drawing {
   readonly run: Run;
   readonly rows: readonly number[];
-  /** It has numbers. */
+  /** Must be a numeric column. */
   readonly result: Column;
   readonly x: Column;
   readonly second?: Column | undefined;
@@ -18,7 +17,7 @@ export interface Drawing {
 
 const labelChars = 16;
 const charPx = 6.5;
-/** With more distinct values, a colour is a scale instead of a list. */
+/** Above this many distinct values, colours use a continuous scale instead of categories. */
 export const colourLevels = 10;
 
 const tickText = (value: unknown): string =>
@@ -46,7 +45,7 @@ export const numberAxis = (values: readonly number[]): Plot.ScaleOptions =>
     ? { type: "log", tickFormat: "~g" }
     : { type: "linear", tickFormat: tickText };
 
-/** An axis of texts, of which as many are labelled as there is room for. */
+/** Returns a categorical axis with as many labels as fit. */
 function levelAxis(labels: readonly string[], roomPx: number, isVertical = false) {
   const longestPx = charPx * labels.reduce((most, one) => Math.max(most, tickText(one).length), 0);
   const isTurned = !isVertical && labels.length * (longestPx + 8) > roomPx;
@@ -58,7 +57,7 @@ function levelAxis(labels: readonly string[], roomPx: number, isVertical = false
 
 const labelAt = ({ values }: Column, row: number): string => String(values[row]);
 
-/** Points; a line joins them, or their means where several calls have the same value of the input. */
+/** Returns a scatter plot. A line joins the points, or their means if several calls share an input value. */
 export function pointsChart(drawing: Drawing): Plot.PlotOptions {
   const { rows, result, x, second, width } = drawing;
   const numbers = result.numbers as Float64Array;
@@ -146,7 +145,7 @@ function meansMark(
   );
 }
 
-/** How a column colours points or curves. */
+/** Returns the scale and accessor for colouring points or curves by a column. */
 export function colourOf(column: Column) {
   const { name, numbers, levels } = column;
   if (numbers !== null && levels.length > colourLevels) {
@@ -170,7 +169,7 @@ export function colourOf(column: Column) {
   return { scale, at: (row: number): number | string => labelAt(column, row) };
 }
 
-/** A cell for each combination, with the mean if it has several calls. */
+/** Returns a heat map with a cell for each combination of inputs, showing the mean of its calls. */
 export function heatMap(drawing: Drawing & { readonly second: Column }): Plot.PlotOptions {
   const { rows, result, x, second: y, width } = drawing;
   const numbers = result.numbers as Float64Array;

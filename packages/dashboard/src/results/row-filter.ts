@@ -1,5 +1,4 @@
 // Filters and sorts the rows of a report, and writes them as CSV.
-// Knows no elements of the page.
 import type { Cell } from "@acme/protocol/dashboard";
 import { withoutFormula } from "@acme/runtime/text";
 import { compareKeys, sortKeyOf } from "@acme/runtime/values";
@@ -8,7 +7,7 @@ import type { Column, Run } from "./run.js";
 export interface Filter {
   /** Words that a row must contain, and comparisons such as `loss < 0.1`. */
   readonly text: string;
-  /** Empty: any. */
+  /** An empty string matches any status. */
   readonly status: string;
 }
 
@@ -28,7 +27,7 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
   const tests: ((row: number) => boolean)[] = [];
   const statuses = run.column("status").values;
   if (status !== "") tests.push((row) => statuses[row] === status);
-  // The longest first, so that `val loss` is not taken for `loss`.
+  // Try the longest names first, so that `val loss` is not mistaken for `loss`.
   const columns = run.columns.toSorted((a, b) => b.name.length - a.name.length);
   const names = columns.map(({ name }) => name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
   const comparison = new RegExp(`(?<=^|[\\s,])(${names})\\s*([<>=!]=|[<>=])\\s*([^\\s,]*),?`, "g");

@@ -1,5 +1,5 @@
-// The table of a report, a page of rows at a time, with its filter, its choice of columns and its download.
-// Which rows pass the filter is decided elsewhere, since the plots follow it too.
+// The report's paginated table, with filter fields, column selection and CSV download. The parent applies
+// the filter, because the plots use it too.
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { Panel, SearchField } from "../shell/parts.js";
@@ -20,12 +20,12 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   const [order, setOrder] = useState<Order>({ name: "call", descends: false });
   const [names, setNames] = useState(() => usualColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
-  // Another filter or order begins on its first page.
+  // Changing the filter or sort order returns to the first page.
   const [place, setPlace] = useState({ of: sorted, from: 0 });
   const from = place.of === sorted ? place.from : 0;
   const to = Math.min(from + pageRows, sorted.length);
   const turn = (by: number) => () => setPlace({ of: sorted, from: from + by * pageRows });
-  // Errors are wide, and would push the columns after them out of sight.
+  // Put errors last, because they are wide and would push other columns out of sight.
   const columns = run.columns
     .filter(({ name }) => names.has(name))
     .sort((a, b) => Number(a.name === "error") - Number(b.name === "error"));
@@ -70,7 +70,7 @@ const noMatchText = ({ text }: Filter): string =>
     ? "No call matches. A comparison begins with the exact name of a column."
     : "No call matches";
 
-/** Without the inputs that all calls share, and what is rarely looked at. */
+/** Returns the default columns, which omit constant inputs and rarely needed details. */
 function usualColumns({ columns }: Run): ReadonlySet<string> {
   const isUsual = ({ name, role, varies, values }: Column) => {
     if (role === "input") return varies;
@@ -181,7 +181,7 @@ function Row({ columns, row, open }: { columns: readonly Column[]; row: number; 
   );
 }
 
-/** All columns of the rows that pass the filter, in the table's order. */
+/** Downloads the filtered rows as CSV, with all columns and in the table's order. */
 function download(run: Run, rows: readonly number[]): void {
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([csvOf(run.columns, rows)], { type: "text/csv" }));

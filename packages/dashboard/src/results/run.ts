@@ -1,5 +1,5 @@
-// The data of a report as its sections use it: columns with their numbers and distinct values, and calls in
-// words. Knows nothing of how they are shown.
+// The data model of a results report: columns with their numeric and distinct values, and descriptions of
+// calls.
 import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
 import { inputText, roundedText } from "@acme/runtime/text";
 import { compareKeys, numberIn, sortKeyOf } from "@acme/runtime/values";
@@ -22,16 +22,16 @@ export class Column implements PageColumn {
     this.name = name;
     this.role = role;
     this.values = values;
-    // A failed call has no results, which does not make them vary.
+    // Ignore the missing results of failed calls when deciding whether a column varies.
     const first = values.find((one) => one !== null);
     this.varies = values.some((one) => one !== first && (one !== null || role === "input"));
   }
 
-  /** NaN for a missing value; null unless the column has numbers, and nothing else. */
+  /** The values as numbers, with NaN for missing values. Null if the column is not purely numeric. */
   get numbers(): Float64Array | null {
     if (this.#numbers !== undefined) return this.#numbers;
     const { values, role } = this;
-    // The mean of a result that is true or false is a rate.
+    // Treat boolean results as 0 and 1, so that their mean is a rate.
     const numberOf = (cell: Cell) =>
       typeof cell === "boolean" && role === "result" ? Number(cell) : numberIn(cell);
     const given = values.filter((cell) => cell !== null);
@@ -40,7 +40,7 @@ export class Column implements PageColumn {
     return this.#numbers;
   }
 
-  /** Its distinct values, in order. */
+  /** The column's distinct values, sorted. */
   get levels(): readonly Cell[] {
     this.#levels ??= [...new Set(this.values)]
       .map((cell) => ({ cell, key: sortKeyOf(cell) }))
@@ -50,14 +50,14 @@ export class Column implements PageColumn {
   }
 }
 
-/** Inputs that tell one call from the others in a line of text. */
+/** The maximum number of inputs in the one-line description of a call. */
 const inputsNamed = 6;
 
 export class Run {
   readonly page: ResultsPage;
   readonly columns: readonly Column[];
   readonly rows: readonly number[];
-  /** Those that differ between calls. */
+  /** The input columns that vary between calls. */
   readonly inputs: readonly Column[];
   #rowsOfCalls: ReadonlyMap<Cell, number> | undefined;
 
@@ -68,7 +68,7 @@ export class Run {
     this.inputs = this.columns.filter(({ role, varies }) => role === "input" && varies);
   }
 
-  /** The name must be that of a column. */
+  /** Returns the named column, which must exist. */
   column(name: string): Column {
     return this.columns.find((column) => column.name === name) as Column;
   }
@@ -83,7 +83,7 @@ export class Run {
     return this.#rowsOfCalls.get(call);
   }
 
-  /** `lr = 0.1, depth = 3` */
+  /** Formats a row's inputs, as in `lr = 0.1, depth = 3`. */
   inputsText(row: number): string {
     const named = this.inputs.slice(0, inputsNamed);
     const texts = named.map(
@@ -101,7 +101,7 @@ export function extremesOf(
   const numbers = column.numbers as Float64Array;
   const known = rows.filter((row) => !Number.isNaN(numbers[row]));
   if (known.length === 0) return undefined;
-  // Very large integers are equal as doubles.
+  // Break ties exactly, because different large integers can be equal as doubles.
   const exact = (row: number) => sortKeyOf(column.values[row]);
   const compare = (a: number, b: number) =>
     (numbers[a] as number) - (numbers[b] as number) || compareKeys(exact(a), exact(b));

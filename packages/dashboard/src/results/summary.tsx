@@ -1,5 +1,4 @@
-// The top and the end of a report: the state of the run with its warnings and advice, and what made it.
-// Shows no single call.
+// The first and last sections of a report: the run's state with warnings and advice, and its provenance.
 import { count, duration, number } from "../shell/formats.js";
 import { Facts, Meter, Panel } from "../shell/parts.js";
 import type { Run } from "./run.js";

@@ -1,5 +1,5 @@
-// Where time and memory went: their distributions against what was requested, and the calls that took most.
-// Shows all rows of the report, whatever the table's filter.
+// Shows the distributions of time and memory against the requested amounts, and the most expensive calls.
+// The table's filter does not apply here.
 import type { Requested } from "@acme/protocol/dashboard";
 import { sizeText } from "@acme/runtime/text";
 import * as Plot from "@observablehq/plot";

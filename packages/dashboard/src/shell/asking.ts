@@ -1,18 +1,18 @@
-// How views are told what they show: each asks with `useAnswer`, which asks again and again as long as
-// the view is there. Who asks the same shares one request; a page that nobody looks at asks rarely.
+// Polls for the data that views show. `useAnswer` repeats a request while its view is mounted. Identical
+// requests are shared, and a hidden tab polls less often.
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { Answers, Source } from "../source.js";
 import { isKnownFunction, learnFunctions } from "./colours.js";
 
 export interface Asked<T> {
-  /** The latest; it stays while the scheduler does not answer. */
+  /** The latest response, which is kept while the scheduler is unreachable. */
   readonly answer?: T;
-  /** Why there is no newer answer; undefined: the last question was answered. */
+  /** Why the last request failed. Undefined if it succeeded. */
   readonly trouble?: string;
-  /** Since when there is none, by the clock of this browser. */
+  /** When requests began to fail, by the browser's clock. */
   readonly troubleSinceMs?: number;
-  /** The scheduler has shut down in good order, so a lack of answers is no fault. */
+  /** Whether the scheduler has shut down cleanly, in which case failed requests are expected. */
   readonly isFinal?: boolean;
 }
 
@@ -24,15 +24,15 @@ interface Question {
   readonly stop: () => void;
 }
 
-/** What is asked again and again, under a name: who asks by the same name shares the answers. */
+/** A polled request. Subscribers that use the same name share its responses. */
 export interface Repeated<T> {
   readonly name: string;
   readonly ask: (source: Source) => Promise<T>;
-  /** Until it is asked again, once this answer is there: a slow scheduler is asked more rarely. */
+  /** Returns the delay before the next request. It starts at the response, so a slow scheduler is polled less. */
   readonly pauseMs: (answer: T) => number;
 }
 
-/** Asks a source repeatedly, once for all who want to know the same. */
+/** Polls a source, sharing each request among its subscribers. */
 export class Inquirer {
   readonly source: Source;
   readonly #questions = new Map<string, Question>();
@@ -41,7 +41,7 @@ export class Inquirer {
     this.source = source;
   }
 
-  /** @returns a function that ends it */
+  /** Subscribes to a request, and returns a function that unsubscribes. */
   watch<T>(repeated: Repeated<T>, listener: (asked: Asked<T>) => void): () => void {
     const { source } = this;
     const { name } = repeated;
@@ -69,7 +69,7 @@ export class Inquirer {
   }
 }
 
-/** While nobody looks at the page, but its title may be seen. */
+/** A hidden tab polls this many times less often. It still polls because its title is visible. */
 const hiddenFactor = 5;
 const troublePauseMs = 1000;
 
@@ -94,10 +94,10 @@ function repeat<T>(
       asked = { ...before, trouble: (error as Error).message, troubleSinceMs };
     }
     if (isOver) return;
-    // The scheduler has ended during the request, whose outcome is out of date.
+    // The scheduler shut down during the request, so ask again for the final state.
     if (!isFinal && source.ended?.aborted) return turn();
     tell({ ...asked, isFinal });
-    // What is recorded does not change.
+    // Recorded and final data never change, so stop polling.
     if (source.isRecorded || isFinal) return;
     timer = setTimeout(turn, nextMs * (document.hidden ? hiddenFactor : 1));
   };
@@ -126,19 +126,22 @@ export function useInquirer(): Inquirer {
   return inquirer;
 }
 
-/** For what is more than one question; others use {@link useAnswer}. The name says all that `ask` asks. */
+/**
+ * Polls with a custom function; for a single endpoint, use {@link useAnswer}. The name must uniquely
+ * identify what `ask` requests.
+ */
 export function useRepeated<T>(repeated: Repeated<T>): Asked<T> {
   const { name } = repeated;
   const inquirer = useInquirer();
   const [told, setTold] = useState<{ name: string; asked: Asked<T> }>({ name, asked: {} });
-  // The name stands for the question.
+  // The name identifies the request, so `repeated` need not be a dependency.
   useEffect(() => inquirer.watch(repeated, (asked) => setTold({ name, asked })), [inquirer, name]);
-  // An answer to the question before is none to this one.
+  // After the name changes, ignore the response to the previous request.
   return told.name === name ? told.asked : {};
 }
 
 /**
- * Asks now and every `everyMs` after an answer; a report is asked once.
+ * Requests `path` now, and again `everyMs` after each response. A recorded report is read only once.
  *
  * @example
  * const asked = useAnswer("task.json", { key });
@@ -157,7 +160,7 @@ export function useAnswer<P extends keyof Answers>(
   });
 }
 
-/** Functions that have no colour by `patienceMs` are asked for, once for all that are shown. */
+/** Fetches the scheduler's list of functions if any shown function still has no colour after `patienceMs`. */
 export function useFunctionColours(shown: readonly string[] = [], patienceMs = 0): void {
   const { source } = useInquirer();
   const isNew = shown.some((name) => !isKnownFunction(name));

@@ -1,5 +1,5 @@
-// One colour for each function, the same in all views and after each reload: the scheduler's order of
-// functions decides it. Tones of states (done, failed, …) are page.css's; no function has the one of failures.
+// Assigns colours to functions in the scheduler's order, so that they are stable across views and reloads.
+// State colours (done, failed, …) are in page.css. No function gets the colour of failures.
 import { useEffect, useState } from "preact/hooks";
 import { palettes } from "./palettes.js";
 
@@ -7,7 +7,7 @@ const dark = matchMedia("(prefers-color-scheme: dark)");
 const places = new Map<string, number>();
 const listeners = new Set<() => void>();
 
-/** Functions in the order in which the scheduler first ran them. */
+/** Records the functions, given in the order in which the scheduler first ran them. */
 export function learnFunctions(names: readonly string[]): void {
   if (names.length <= places.size) return;
   places.clear();
@@ -23,14 +23,14 @@ dark.addEventListener("change", () => {
 
 export const functionColours = (): readonly string[] => palettes[dark.matches ? "dark" : "light"];
 
-/** Grey, as long as the function has never run. */
+/** Returns a function's colour, or grey if it has not run yet. */
 function ofFunction(name: string): string {
   const colours = functionColours();
   const place = places.get(name);
   return place === undefined ? "var(--waiting)" : (colours[place % colours.length] as string);
 }
 
-/** Shows the component again when colours change. */
+/** Returns the colours, and re-renders the component when they change. */
 export function useColours() {
   const [, setTurn] = useState(0);
   useEffect(() => {
@@ -41,6 +41,6 @@ export function useColours() {
   return { isDark: dark.matches, ofFunction };
 }
 
-/** Of a custom property of page.css, for canvases. */
+/** Reads a colour from a custom property of page.css, for drawing on a canvas. */
 export const toneColour = (name: string): string =>
   getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();

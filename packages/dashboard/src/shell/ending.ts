@@ -1,17 +1,17 @@
-// Waits for the last answer of a scheduler that shuts down in good order. No timer is involved while the
-// scheduler is there, so a tab in the background gets it too.
+// Long-polls for the final state that a scheduler sends on a clean shutdown. This needs no timer, so it
+// also works in a background tab.
 import type { Ending } from "@acme/protocol/dashboard";
 
 const retryMs = 2000;
 
 /**
- * A browser opens only six connections to a server, so the tabs of one dashboard share the request: the one
- * with the lock waits, and tells the others. Browsers have no locks for plain HTTP from another machine, where
- * this never resolves.
+ * Resolves to the scheduler's final state. A browser opens only six connections per server, so only the tab
+ * that holds a lock sends the request, and it broadcasts the response. Over plain HTTP from another
+ * machine, browsers provide no locks, and this never resolves.
  */
 export function awaitEnding(headers: Record<string, string>): Promise<Ending> {
   return new Promise((resolve) => {
-    // Behind a proxy, several schedulers have one origin.
+    // Name the channel by the full URL, because schedulers behind a proxy share an origin.
     const url = new URL("end.json", location.href).href;
     const tabs = new BroadcastChannel(url);
     let hasEnded = false;

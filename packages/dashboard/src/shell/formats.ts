@@ -1,5 +1,5 @@
-// Numbers as people read them, the same in all views. What is unknown is a dash: no view ever shows NaN,
-// null or undefined.
+// Formats numbers and times for all views. Unknown values appear as a dash, never as NaN, null or
+// undefined.
 import { formatBytes } from "@acme/runtime/text";
 
 const none = "–";
@@ -9,24 +9,24 @@ const grouped = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
 type Maybe = number | null | undefined;
 
-/** `12,345`. */
+/** Formats an integer, as in `12,345`. */
 export const number = (value: Maybe): string => (isNumber(value) ? grouped.format(value) : none);
 
-/** `1 thread`, `2 threads`. */
+/** Formats a count with its noun: `1 thread`, `2 threads`. */
 export const count = (value: Maybe, one: string, many = `${one}s`): string =>
   `${number(value)} ${value === 1 ? one : many}`;
 
-/** `0.4`, `12`, `1,234`: for rates. */
+/** Formats a rate: `0.4`, `12`, `1,234`. */
 export function rate(value: Maybe): string {
   if (!isNumber(value)) return none;
   return value > 0 && value < 9.95 ? value.toFixed(1) : grouped.format(value);
 }
 
-/** `3.2 GiB`. */
+/** Formats a size, as in `3.2 GiB`. */
 export const bytes = (value: Maybe): string =>
   isNumber(value) ? formatBytes(value, "short") : none;
 
-/** `350 µs`, `12 ms`, `3.4 s`, `5 min 10 s`, `3 h 20 min`, `2 d 4 h`. */
+/** Formats a duration: `350 µs`, `12 ms`, `3.4 s`, `5 min 10 s`, `3 h 20 min`, `2 d 4 h`. */
 export function duration(ms: Maybe): string {
   if (!isNumber(ms)) return none;
   if (ms <= 0) return "0 s";
@@ -45,7 +45,7 @@ type Amount = readonly [value: number, unit: string];
 const pair = ([a, unitOfA]: Amount, [b, unitOfB]: Amount): string =>
   `${a} ${unitOfA}${b > 0 ? ` ${b} ${unitOfB}` : ""}`;
 
-/** `37 %`; never 100 % or 0 % for what is only nearly so. */
+/** Formats a percentage, as in `37 %`. Never rounds to 0 % or 100 %. */
 export function percent(part: Maybe, whole: Maybe): string {
   if (!isNumber(part) || !isNumber(whole) || whole <= 0) return none;
   const share = (100 * part) / whole;
@@ -54,7 +54,7 @@ export function percent(part: Maybe, whole: Maybe): string {
   return `${Math.round(share)} %`;
 }
 
-/** Time of day, with the date if it was another day. */
+/** Formats the time of day, with the date unless it is today. */
 export function clock(ms: Maybe): string {
   if (!isNumber(ms)) return none;
   const then = new Date(ms);
@@ -66,7 +66,7 @@ export function clock(ms: Maybe): string {
 
 export const ranks = ["debug", "info", "warn", "error"] as const;
 
-/** How grave a line of a log is; Python and pino have their own names for levels. */
+/** Maps the log level names of Python and pino to a common severity. */
 export function rankOf(level: string): (typeof ranks)[number] {
   if (/error|critical|fatal/i.test(level)) return "error";
   if (/warn/i.test(level)) return "warn";

@@ -1,11 +1,10 @@
-// Which map the page presents as ended, and in which words. The overview and the title of the tab
-// share it. Pure.
+// Selects and describes the finished map that the overview and the tab's title show.
 import { type MapStatus, type Status, totalsOf } from "@acme/protocol/dashboard";
 
 /**
- * The latest map, once the cluster has nothing else to do.
+ * Returns the latest map if the cluster is idle.
  *
- * @param isFinal - the cluster has shut down, which also ends a map that has not told of its end
+ * @param isFinal - whether the cluster has shut down, in which case even a running map counts as ended
  */
 export function endedMap(status: Status, isFinal: boolean): MapStatus | undefined {
   const [latest] = status.maps;

@@ -1,5 +1,4 @@
-// Small components that all views are made of, so that the same thing looks the same everywhere. They
-// know no view, and whatever comes from users is text in them.
+// Small components shared by all views. They always render user-supplied content as text.
 import type { Notice } from "@acme/protocol/dashboard";
 import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
@@ -8,10 +7,10 @@ import { useColours } from "./colours.js";
 import { clock, count, rankOf } from "./formats.js";
 import { linkTo } from "./views.js";
 
-/** What a colour stands for; page.css has them. */
+/** The semantic colours, which are defined in page.css. */
 export type Tone = "done" | "running" | "waiting" | "failed" | "warn" | "soft";
 
-/** A part of a view with a title; `aside` stands at its right: numbers, or what to press. */
+/** A titled section of a view. `aside` holds figures or controls to the right of the title. */
 export function Panel(props: {
   title: string;
   aside?: ComponentChildren;
@@ -29,7 +28,7 @@ export function Panel(props: {
   );
 }
 
-/** What was asked for, or why it is not there yet. */
+/** Renders a response, or a loading or error message while there is none. */
 export function Answer<T>(props: { of: Asked<T>; children: (answer: T) => ComponentChildren }) {
   const { answer, trouble, isFinal } = props.of;
   if (answer !== undefined) return <>{props.children(answer)}</>;
@@ -37,7 +36,7 @@ export function Answer<T>(props: { of: Asked<T>; children: (answer: T) => Compon
   return <p class="soft">Loading…</p>;
 }
 
-/** Shares of a whole beside each other. `label` says the same in words. */
+/** A stacked progress bar. `label` is its text for screen readers. */
 export function Meter(props: {
   label: string;
   parts: readonly (readonly [share: number, tone: Tone])[];
@@ -51,7 +50,7 @@ export function Meter(props: {
   );
 }
 
-/** Names of things with their values. */
+/** A list of labelled values. */
 export function Facts(props: {
   of: readonly (readonly [name: string, value: ComponentChildren])[];
 }) {
@@ -67,7 +66,7 @@ export function Facts(props: {
   );
 }
 
-/** A function with the colour that it has everywhere. */
+/** A function's name with its colour. */
 export function FunctionName({ name }: { name: string }) {
   const { ofFunction } = useColours();
   return (
@@ -90,13 +89,13 @@ export const WorkerLink = ({ address, name = address }: { address: string; name?
   </a>
 );
 
-/** Says how much of a list is not shown; nothing if all is. */
+/** Shows "and N more" below a truncated list. */
 export const LeftOut = ({ shown, of, one }: { shown: number; of: number; one: string }) =>
   of > shown ? <p class="soft">and {count(of - shown, `more ${one}`)}</p> : null;
 
 const toneOfRank = { error: "failed", warn: "warn", info: "", debug: "" } as const;
 
-/** Lines of a log, in the order in which they come. */
+/** Shows log lines in the given order. */
 export const Notices = ({ of }: { of: readonly Notice[] }) => (
   <ol class="notices">
     {of.map(({ atMs, level, text }) => (
@@ -107,7 +106,7 @@ export const Notices = ({ of }: { of: readonly Notice[] }) => (
   </ol>
 );
 
-/** A field for words that are looked for. `label`: what it is called, if not by `what`. */
+/** A search box. `what` completes the placeholder, and `label` overrides it for screen readers. */
 export const SearchField = (props: {
   what: string;
   label?: string;
@@ -123,10 +122,10 @@ export const SearchField = (props: {
   />
 );
 
-/** Text as it was printed, such as an error's stack. */
+/** Preformatted text, such as a stack trace. */
 export const Printed = ({ text }: { text: string }): JSX.Element => <pre>{text}</pre>;
 
-/** Pixels that an element is wide, as it changes; 0 before it is there. */
+/** Tracks an element's width in pixels. Returns 0 until the element is mounted. */
 export function useWidth(ref: RefObject<HTMLElement | null>): number {
   const [width, setWidth] = useState(0);
   useLayoutEffect(() => {

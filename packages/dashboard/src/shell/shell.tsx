@@ -1,5 +1,4 @@
-// What is around all views: navigation, keys, whether the scheduler answers, and the page's title. It is
-// given the views, and does not know what they show.
+// The frame around all views: navigation, keyboard shortcuts, connection status and the page title.
 import { type Status, totalsOf } from "@acme/protocol/dashboard";
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -8,10 +7,10 @@ import { clock, count, duration, percent } from "./formats.js";
 import { endedMap, endWords } from "./map-end.js";
 import { linkTo, type Place, placeOf, type View } from "./views.js";
 
-/** The task stream tells of functions too, where a view shows it. */
+/** The delay before requesting function colours. A visible task stream usually supplies them sooner. */
 const colourPatienceMs = 1500;
 
-/** `views`: the first is shown where an address names none. */
+/** Renders the page. The first of `views` is the default. */
 export function Shell({ views }: { views: readonly View[] }) {
   const asked = useAnswer("status.json");
   const { main, details, close } = usePlaces(views);
@@ -68,7 +67,7 @@ export function Shell({ views }: { views: readonly View[] }) {
   );
 }
 
-/** A fault in one view leaves the others in use. */
+/** An error boundary, which keeps the other views usable when one fails to render. */
 class Guarded extends Component<{ children: ComponentChildren }, { error: unknown }> {
   override state = { error: null };
 
@@ -94,7 +93,7 @@ interface Shown {
   readonly hash: string;
 }
 
-/** Details open beside the view that they were opened from, and close to it. */
+/** Tracks the current view and details drawer. Closing the drawer returns to the view that opened it. */
 function usePlaces(views: readonly View[]) {
   const find = (place: Place, hash: string): Shown => {
     const view = views.find(({ path }) => path === place.path) ?? (views[0] as View);
@@ -125,9 +124,9 @@ interface Keys {
   readonly close: () => void;
 }
 
-/** Digits show views, in the order of the navigation; not while somebody writes. */
+/** Installs the keyboard shortcuts. Digits select views, unless a form field has the focus. */
 function useKeys({ views, help, close }: Keys): void {
-  // Before the page is painted: Escape closes what somebody sees, however soon it is pressed.
+  // Register before painting, so that Escape works as soon as a drawer is visible.
   useLayoutEffect(() => {
     const press = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;
@@ -142,7 +141,7 @@ function useKeys({ views, help, close }: Keys): void {
   });
 }
 
-/** What can be seen when the page is one of many tabs. */
+/** Shows the progress in the tab's title. */
 function useTitle({ answer: status, isFinal = false }: Asked<Status>): void {
   const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : totalsOf(status);
   const ended = done + failed;
@@ -182,7 +181,7 @@ function Contact({ asked }: { asked: Asked<Status> }) {
   );
 }
 
-/** Takes the focus when it opens, and gives it back. */
+/** A side panel that takes the focus when it opens, and restores the focus when it closes. */
 function Drawer({ close, children }: { close: () => void; children: ComponentChildren }) {
   const ref = useRef<HTMLElement>(null);
   useEffect(() => {

@@ -1,17 +1,16 @@
-// What a view is, and how links name it: `#/` and a path, then what it is asked to show. The list of all
-// views is main.tsx's; what they show is their own.
+// Defines views and their links, which have the form `#/path?query`. The views are listed in main.tsx.
 import type { ComponentType } from "preact";
 
 export interface View {
-  /** After `#/`; the overview has an empty one. */
+  /** The part of the URL after `#/`. Empty for the overview. */
   readonly path: string;
-  /** In the navigation. Views without one are details: they open beside the view that led to them. */
+  /** The label in the navigation. A view without a name opens in a drawer beside the current view. */
   readonly name?: string;
-  /** The query of the address, as in `#/task?key=…`. */
+  /** The view's component. It receives the URL's query, as in `#/task?key=…`. */
   readonly Show: ComponentType<{ query: URLSearchParams }>;
 }
 
-/** For `href`. The text of the query may be anything. */
+/** Returns the `href` of a view, with the query escaped. */
 export function linkTo(path: string, query: Readonly<Record<string, string>> = {}): string {
   const text = new URLSearchParams(query).toString();
   return `#/${path}${text === "" ? "" : `?${text}`}`;

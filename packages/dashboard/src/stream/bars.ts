@@ -1,5 +1,5 @@
-// All bars of the task stream that the scheduler has told of so far, kept from answer to answer: each one
-// brings only what is new. Knows times and places, and nothing of pixels.
+// Accumulates the bars of the task stream from the scheduler's incremental responses, and looks them up by
+// time and lane.
 import {
   BarColumns,
   barKinds,
@@ -10,17 +10,17 @@ import {
 import type { Row, Rows } from "./rows.js";
 import { recentMostMs } from "./window.js";
 
-/** Bars in columns, with the time that they take up. */
+/** A block of bars in columnar form, with the time range that they cover. */
 export interface Piece {
   readonly columns: BarColumns;
   readonly length: number;
   readonly fromMs: number;
   readonly toMs: number;
-  /** How `/task.json` names a bar of it: by its place, or by its lane. */
+  /** How `/task.json` identifies these bars: by index within a part, or by lane if growing or running. */
   readonly source: { readonly part: number } | "growing" | "running";
 }
 
-/** One run, or a row of short ones. */
+/** One task run, or several consecutive short runs. */
 export interface Bar {
   readonly lane: number;
   readonly startMs: number;
@@ -30,9 +30,9 @@ export interface Bar {
   readonly count: number;
   readonly failed: number;
   readonly isRunning: boolean;
-  /** It is one run of a task, about which the scheduler tells more. */
+  /** Whether the bar is a single run, for which the scheduler can provide details. */
   readonly canOpen: boolean;
-  /** For `/task.json`. */
+  /** The query that identifies the bar to `/task.json`. */
   readonly query: Readonly<Record<string, string>>;
 }
 
@@ -53,22 +53,22 @@ export class StreamBars {
     lanes: [],
     spent: [],
   };
-  /** Beginning of the first bar, and end of the latest. */
+  /** `firstMs` is the start of the first bar, and `lastMs` the end of the latest. */
   firstMs = 0;
   lastMs = 0;
-  /** Since when something has always run, apart from short pauses. */
+  /** The start of the latest period of activity, ignoring short pauses. */
   recentMs = 0;
-  /** Another one after each answer. */
+  /** Incremented with each response. */
   turn = 0;
   #epoch = -1;
   #parts: Piece[] = [];
-  /** They come anew with each answer. */
+  /** The growing and running bars, which each response replaces. */
   #latest: Piece[] = [];
 
-  /** There is more to ask for. */
+  /** Whether more parts remain to be fetched. */
   isPart = false;
 
-  /** @param ask - for `/timeline.json` */
+  /** Fetches the new bars. `ask` must request `/timeline.json`. */
   async update(ask: (query: Record<string, string>) => Promise<Timeline>): Promise<void> {
     const answer = await ask(this.#next());
     this.take(answer);
@@ -93,7 +93,7 @@ export class StreamBars {
     this.recentMs = this.#beginOfWork();
   }
 
-  /** Looks back for a pause, a second at a time, as far as the task stream shows at first. */
+  /** Finds the end of the last long pause, searching back second by second for up to `recentMostMs`. */
   #beginOfWork(): number {
     const { lastMs, firstMs } = this;
     const beginMs = Math.max(firstMs, lastMs - recentMostMs);
@@ -112,7 +112,7 @@ export class StreamBars {
     return beginMs + latest * 1000;
   }
 
-  /** Those with bars between two times. */
+  /** Yields the pieces that overlap a time range. */
   *pieces(fromMs = Number.NEGATIVE_INFINITY, toMs = Number.POSITIVE_INFINITY): Generator<Piece> {
     for (const pieces of [this.#parts, this.#latest]) {
       for (const piece of pieces) {
@@ -121,7 +121,7 @@ export class StreamBars {
     }
   }
 
-  /** Milliseconds in runs, however they ended. */
+  /** Returns each function's total run time in milliseconds, including failed runs. */
   spentByFunction(): Map<string, number> {
     const { functions, spent } = this.told;
     const sums = new Map<string, number>();
@@ -133,7 +133,7 @@ export class StreamBars {
     return sums;
   }
 
-  /** Names of functions that run now, with how many threads, by address. */
+  /** Returns, by worker address, how many threads are running each function. */
   runningByWorker(): Map<string, Map<string, number>> {
     const workers = new Map<string, Map<string, number>>();
     for (const { source, columns, length } of this.#latest) {
@@ -148,7 +148,7 @@ export class StreamBars {
     return workers;
   }
 
-  /** The bar of a lane at a time, or the nearest that is not farther from it than `slackMs`. */
+  /** Returns a lane's bar at the given time, or the nearest bar within `slackMs`. */
   at(lane: number, ms: number, slackMs: number): Bar | null {
     let best: readonly [Piece, number] | null = null;
     let bestMs = slackMs;
@@ -166,7 +166,7 @@ export class StreamBars {
     return best === null ? null : this.#barOf(...best);
   }
 
-  /** How many threads of a row ran which function at a time, most first. */
+  /** Counts the threads of a row that ran each function at the given time, highest count first. */
   busyAt({ rows, rowOfLane }: Rows, row: Row, ms: number): readonly (readonly [string, number])[] {
     const place = rows.indexOf(row);
     const found = new Map<string, number>();
@@ -202,7 +202,7 @@ export class StreamBars {
     };
   }
 
-  /** The last part goes on growing until it is full. */
+  /** Returns the query for the next update, which fetches the last part again unless it is full. */
   #next(): Record<string, string> {
     if (this.#epoch < 0) return {};
     const last = this.#parts.at(-1);

@@ -1,14 +1,16 @@
-// The task stream's bars, brought up to date as long as a view shows them, and kept when none does. Knows
-// when to ask, and not what bars look like.
+// Polls for the task stream's bars while a view shows them, and caches them between views.
 import { type Asked, type Inquirer, useInquirer, useRepeated } from "../shell/asking.js";
 import { learnFunctions } from "../shell/colours.js";
 import { StreamBars } from "./bars.js";
 
 const known = new WeakMap<Inquirer, StreamBars>();
-/** What runs now comes anew each time, for each thread: a large cluster tells it more rarely. */
+/**
+ * The target number of lanes fetched per second. Each response repeats the running bar of every thread, so
+ * large clusters are polled less often.
+ */
 const perSecond = 400;
 
-/** The same object each time, with more in it. */
+/** Returns the bars. The same object is updated in place with each response. */
 export function useTimeline(): Asked<StreamBars> {
   const inquirer = useInquirer();
   const bars = known.get(inquirer) ?? new StreamBars();

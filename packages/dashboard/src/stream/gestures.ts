@@ -1,18 +1,18 @@
-// What people do with a mouse, their fingers and the wheel, as panning, zooming, pointing and clicking.
-// The page scrolls as always: only a wheel with Ctrl, or one that goes sideways, is for the task stream.
+// Translates mouse, touch and wheel events into pan, zoom, hover and click. Only Ctrl+wheel and horizontal
+// scrolling are intercepted, so the page still scrolls normally.
 import type { RefObject } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 
-/** Positions in pixels from the element's corner. */
+/** Gesture handlers. Positions are in pixels from the element's top left corner. */
 export interface Gestures {
   pan(byPixels: number): void;
   zoom(factor: number, x: number): void;
-  /** Null: nobody points at it any more. */
+  /** Called on hover, and with null when hovering ends. */
   point(at: { x: number; y: number } | null): void;
   click(at: { x: number; y: number }): void;
 }
 
-/** Who moves less than this has clicked. */
+/** A drag shorter than this counts as a click. */
 const clickPixels = 4;
 
 export function useGestures(ref: RefObject<HTMLElement | null>, gestures: Gestures): void {

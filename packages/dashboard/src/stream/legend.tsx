@@ -1,5 +1,4 @@
-// What the colours and patterns of the task stream mean: the functions that took most time, and what else
-// there was.
+// The task stream's legend: the functions that took the most time, and the patterns for other activities.
 import type { BarKind } from "@acme/protocol/dashboard";
 import { percent } from "../shell/formats.js";
 import { FunctionName } from "../shell/parts.js";

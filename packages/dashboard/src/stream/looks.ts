@@ -1,10 +1,10 @@
-// How bars of the task stream look: a colour for each function, and for what is no run of a function a
-// colour and a pattern, so that it can be told without colours too.
+// The styles ("looks") of task stream bars. Each function has a colour. Failures and other activities also
+// have a pattern, so that they are recognizable without colour.
 import { type BarKind, barKinds } from "@acme/protocol/dashboard";
 import { functionColours, toneColour } from "../shell/colours.js";
 import type { Looks } from "./raster.js";
 
-/** Reserved looks, in the order of their numbers. */
+/** The looks that do not belong to a function, in index order. */
 export const reserved = ["failed", "waiting", "transfer", "disk", "convert"] as const;
 export type Reserved = (typeof reserved)[number];
 
@@ -21,7 +21,7 @@ const lookOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
 export const reservedLook = (kind: BarKind): Reserved | null =>
   kind === "compute" ? null : lookOfKind[kind];
 
-/** Which of its two colours a pixel has: 8 × 8 pixels that repeat. */
+/** Each pattern selects one of two colours for a pixel of a repeating 8 × 8 tile. */
 const patterns: Readonly<Record<Reserved, (x: number, y: number) => boolean>> = {
   failed: (x, y) => (x + y) % 8 < 2 || (x + 8 - y) % 8 < 2,
   waiting: (x, y) => x % 4 < 2 && y % 4 < 2,
@@ -30,7 +30,7 @@ const patterns: Readonly<Record<Reserved, (x: number, y: number) => boolean>> = 
   convert: (_, y) => y % 4 < 2,
 };
 
-/** A painted picture, for a canvas. */
+/** Wraps pixels as `ImageData` for a canvas. */
 export const imageOf = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageData =>
   new ImageData(new Uint8ClampedArray(pixels.buffer), width);
 
@@ -42,7 +42,7 @@ export function looksNow(): Looks {
   const ground = pixel(toneColour("panel"));
   for (const [i, name] of reserved.entries()) {
     const colour = pixel(toneColour(name));
-    // Failures are seen from afar.
+    // Use a stronger background for failures, so that they stand out.
     const other = name === "failed" ? mixed(colour, ground, 0.35) : mixed(colour, ground, 0.75);
     const at = 64 * (colours.length + i);
     for (let y = 0; y < 8; y++) {
@@ -61,7 +61,7 @@ export function looksNow(): Looks {
   };
 }
 
-/** From `#rrggbb`. */
+/** Converts `#rrggbb` to a canvas pixel value. */
 function pixel(colour: string): number {
   const rgb = Number.parseInt(colour.slice(1), 16);
   const [r, g, b] = [(rgb >> 16) & 255, (rgb >> 8) & 255, rgb & 255];

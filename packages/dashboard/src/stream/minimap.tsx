@@ -1,4 +1,5 @@
-// The whole run in one line below the task stream, with what is seen above marked: press or drag to go there.
+// A one-line overview of the whole run below the task stream. It marks the visible window, which clicking
+// or dragging moves.
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { useColours } from "../shell/colours.js";
 import type { StreamBars } from "./bars.js";
@@ -24,7 +25,7 @@ export function Minimap({ bars, run, window, gutter, width, show }: MinimapProps
   const plot = Math.max(1, width - gutter);
   const { isDark } = useColours();
   const runMs = Math.max(1, run.toMs - run.fromMs);
-  // Bars change with `lastMs`, colours with `isDark`.
+  // As dependencies, `lastMs` stands in for the bars and `isDark` for the colours.
   useLayoutEffect(() => {
     const context = canvas.current?.getContext("2d");
     if (context == null || run.toMs <= 0) return;

@@ -1,5 +1,4 @@
-// Draws the task stream onto a canvas: bars, their names, the rows' names and the time. Remembers where
-// things are, for whoever points at them.
+// Draws the task stream on a canvas: the bars with their labels, the row labels and the time axis.
 import { toneColour } from "../shell/colours.js";
 import type { StreamBars } from "./bars.js";
 import { imageOf, looksNow } from "./looks.js";
@@ -11,34 +10,36 @@ export interface Scene {
   readonly bars: StreamBars;
   readonly rows: Rows;
   readonly window: TimeWindow;
-  /** Of the whole canvas, in pixels of the page. */
+  /** The width of the whole canvas in CSS pixels. */
   readonly width: number;
-  /** Room for the names of rows at the left. */
+  /** The width reserved on the left for row labels. */
   readonly gutter: number;
   readonly nameOf: (row: Row) => string;
 }
 
 const axisHeight = 20;
 const font = "11px system-ui, sans-serif";
-/** In pixels, of one letter of it, roughly. */
+/** The approximate width of a character in pixels. */
 const letter = 6;
 
 const heightOf = (rows: Rows): number => rows.height + axisHeight;
 
 export class Picture {
   readonly #raster = new Raster();
-  /** To be stretched: pixels that are put stay as they are. */
+  /** An offscreen canvas for scaling, which `putImageData` cannot do. */
   readonly #copy = document.createElement("canvas");
   #looks: Looks | null = null;
 
-  /** Colours have changed. */
+  /** Discards the cached colours after a theme change. */
   forgetColours(): void {
     this.#looks = null;
   }
 
   /**
-   * @param isMoving - quick rather than sharp
-   * @returns bars that had no pixel of their own
+   * Draws the scene.
+   *
+   * @param isMoving - whether to draw at a lower resolution for speed
+   * @returns the number of bars narrower than a pixel
    */
   draw(canvas: HTMLCanvasElement, scene: Scene, isMoving: boolean): number {
     const { rows, width, gutter, window } = scene;
@@ -53,7 +54,7 @@ export class Picture {
     const plot = width - gutter;
     if (context === null || plot < 1) return 0;
     this.#looks ??= looksNow();
-    // What a group of workers does differs little from one pixel to the next.
+    // Half resolution also suffices for grouped rows, which vary little between pixels.
     const across = isMoving || rows.workersPerRow > 0 ? 0.5 : scale;
     const frame = { ...window, rows, width: Math.round(plot * across), scale, across };
     const painted = this.#raster.paint(scene.bars, this.#looks, frame);
@@ -106,7 +107,7 @@ function isLight(pixel: number): boolean {
   return 0.2126 * linear(0) + 0.7152 * linear(8) + 0.0722 * linear(16) > 0.18;
 }
 
-/** A worker's name stands at its first row; where there is no room, none does. */
+/** Labels the first row of each worker, skipping labels that would overlap. */
 function nameRows(context: CanvasRenderingContext2D, { rows, gutter, nameOf }: Scene): void {
   if (gutter === 0) return;
   context.fillStyle = toneColour("soft");

@@ -1,19 +1,19 @@
-// Paints bars into pixels: for each row and each column of pixels, what share of the row's threads did what
-// in that time. So no bar is lost that is narrower than a pixel, and a row can stand for many threads.
-// Time goes with bars that can be seen and with pixels, not with the length of the run.
+// Rasterizes bars. For each row and pixel column, it computes the share of the row's threads in each
+// activity, so that bars narrower than a pixel still count and a row can represent many threads. The cost
+// depends on the visible bars and pixels, not on the length of the run.
 import type { Piece, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 
-/** How bars look, in colours as canvases keep them. */
+/** The styles of bars, as canvas pixel values. */
 export interface Looks {
   readonly count: number;
-  /** So many of them are of functions, and have one colour. The next is that of failures. */
+  /** The number of solid looks for functions. They come first, followed by the look for failures. */
   readonly functions: number;
-  /** 64 pixels for each look: 8 × 8 that repeat. */
+  /** A repeating tile of 8 × 8 pixels for each look. */
   readonly tiles: Uint32Array;
-  /** Of each of `barKinds`; −1: that of its function. */
+  /** The look for each of `barKinds`, or −1 to use the function's look. */
   readonly ofKind: Int8Array;
-  /** Of a place in `Timeline.functions`. */
+  /** Returns the look for an index into `Timeline.functions`. */
   ofFunction(place: number): number;
 }
 
@@ -21,9 +21,9 @@ export interface Frame {
   readonly rows: Rows;
   readonly fromMs: number;
   readonly toMs: number;
-  /** Of the picture, in its own pixels. */
+  /** The width in raster pixels. */
   readonly width: number;
-  /** So many of them are one of the page, downwards and across. */
+  /** Raster pixels per CSS pixel: `scale` vertically, and `across` horizontally. */
   readonly scale: number;
   readonly across: number;
 }
@@ -39,7 +39,7 @@ export interface Wide {
 export interface Painted {
   readonly pixels: Uint32Array<ArrayBuffer>;
   readonly wide: readonly Wide[];
-  /** Bars that were narrower than a pixel of the page, and share one with others. */
+  /** The number of bars that were merged because they are narrower than a CSS pixel. */
   readonly joined: number;
 }
 
@@ -49,11 +49,11 @@ const markWidth = 2;
 
 export class Raster {
   /**
-   * By look, column and row: the change of the share against the column before. Bars come in the order of
-   * time, so those that follow each other change what lies near in memory.
+   * The change in share from the previous column, indexed by look, column and row. Bars arrive in time
+   * order, so this layout keeps consecutive writes close together in memory.
    */
   #steps = new Float32Array(0);
-  /** Whether there is a look at all. */
+  /** Whether each look occurs in the frame. */
   #used = new Uint8Array(0);
   /** Columns of a row in which something failed. */
   #marks = new Uint8Array(0);
@@ -73,7 +73,7 @@ export class Raster {
     return { pixels: this.#pixels, wide, joined };
   }
 
-  /** What the last frame has not used is empty. */
+  /** Resets the buffers, skipping looks that the last frame did not use. */
   #clear(rows: number, looks: number, width: number): void {
     const size = rows * (width + 1);
     if (this.#steps.length !== size * looks) {
@@ -89,7 +89,7 @@ export class Raster {
     this.#marks.fill(0);
   }
 
-  /** @returns how many had less than a pixel */
+  /** Accumulates the bars of a piece, and returns how many are narrower than a pixel. */
   #add({ columns, length }: Piece, looks: Looks, frame: Frame, wide: Wide[]): number {
     const { rows, fromMs, toMs, width, across } = frame;
     const { startMs, durationMs, busyMs, lane, kind, failed } = columns;
@@ -119,7 +119,7 @@ export class Raster {
       }
       const left = Math.max(0, Math.round(from));
       const right = Math.min(width, Math.max(left + 1, Math.round(from + span)));
-      // Runs that follow each other are seen as two.
+      // Leave a gap, so that consecutive runs appear as separate bars.
       const gap = right - left > 5 * across && from >= 0 ? Math.round(across) : 0;
       const first = at + (left + gap) * rowCount;
       const last = at + right * rowCount;
@@ -132,7 +132,7 @@ export class Raster {
     return joined;
   }
 
-  /** However short it was, it is seen. */
+  /** Marks a failure, so that it is visible however short the run was. */
   #mark(at: number, from: number, width: number): void {
     const x = Math.max(0, Math.floor(from));
     this.#marks.fill(1, at + x, at + Math.min(width, x + markWidth));
@@ -149,8 +149,9 @@ export class Raster {
   }
 
   /**
-   * Looks stand on each other, as high as their share of the row's threads. Columns that follow each other
-   * are mostly alike: a box is painted when it ends.
+   * Stacks the looks in each row, with heights proportional to their shares of its threads. Adjacent
+   * columns are usually equal, so they are merged into one rectangle, which is painted when the height
+   * changes.
    */
   #fill(pixels: Uint32Array, looks: Looks, { rows, width, scale }: Frame): void {
     const { length: count } = rows.rows;
@@ -202,7 +203,7 @@ export class Raster {
   }
 }
 
-/** Shares are sums of many, and not exact. */
+/** Smaller shares are treated as rounding errors. */
 const least = 1e-3;
 
 interface Picture {

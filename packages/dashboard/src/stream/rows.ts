@@ -1,16 +1,16 @@
-// Which lanes of the task stream share a row. With few threads each has a row of its own; with more than
-// there is room for, a row is a worker, or a group of workers, and shows how many of its threads work.
+// Assigns the task stream's lanes to rows. Each thread gets its own row if there is room. Otherwise a row
+// represents one or more workers, and shows the share of their threads that are busy.
 
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
 
 export interface Row {
   readonly workers: readonly string[];
-  /** More than one: the row shows a share of them. */
+  /** The number of threads in the row. If there are several, the row shows the busy share. */
   readonly threads: number;
-  /** That of the only lane; −1: there are several. */
+  /** The row's lane, or −1 if it combines several. */
   readonly lane: number;
-  /** As numbered by the timeline; below 0 it is none: transfers, or a task that waits for others. */
+  /** The timeline's thread number. Negative for lanes of transfers or of tasks waiting for subtasks. */
   readonly thread: number;
   readonly top: number;
   readonly height: number;
@@ -18,16 +18,16 @@ export interface Row {
 
 export interface Rows {
   readonly rows: readonly Row[];
-  /** Of each lane; −1: it is not shown. */
+  /** The row index of each lane, or −1 if the lane is hidden. */
   readonly rowOfLane: Int32Array;
   readonly height: number;
-  /** 0: each thread has a row. */
+  /** Zero if each thread has its own row. */
   readonly workersPerRow: number;
 }
 
 const leastHeight = 7;
 const mostHeight = 24;
-/** Of rows that are no threads, beside one that is. */
+/** The height of a transfer or waiting row relative to a thread's row. */
 const slimShare = 0.6;
 
 type Worker = readonly [address: string, lanes: readonly number[]];
@@ -66,7 +66,7 @@ export function arrange(
   return { rows, rowOfLane, height: rows.length * (height + 1), workersPerRow };
 }
 
-/** All threads in one. */
+/** Combines all threads into a single row. */
 export function inOneRow(lanes: readonly TimelineLane[], height: number): Rows {
   const rowOfLane = Int32Array.from(lanes, ({ thread }) => (thread < 0 ? -1 : 0));
   const threads = Math.max(
@@ -90,7 +90,7 @@ function rowPerLane(
   let top = 0;
   for (const [address, own] of workers) {
     const threadOf = (lane: number) => (lanes[lane] as TimelineLane).thread;
-    // Threads by number, then transfers, then tasks that wait.
+    // Order the lanes: threads by number, then transfers, then waiting tasks.
     const rank = (lane: number) => (threadOf(lane) < 0 ? 1e9 - threadOf(lane) : threadOf(lane));
     for (const lane of [...own].sort((a, b) => rank(a) - rank(b))) {
       const thread = threadOf(lane);
@@ -99,7 +99,7 @@ function rowPerLane(
       rows.push({ workers: [address], threads: 1, lane, thread, top, height });
       top += height + 1;
     }
-    // Workers stand apart.
+    // Leave a gap between workers.
     top += 2;
   }
   return { rows, rowOfLane, height: top, workersPerRow: 0 };

@@ -1,5 +1,5 @@
-// The task stream: who ran what when, for the whole run. Follows the present until somebody looks at
-// another time. What its pixels show is picture.ts's and raster.ts's.
+// The interactive task stream, which shows when each thread ran each task. It follows the current time
+// until the user pans away. Drawing is in picture.ts and raster.ts.
 import type { RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { useColours } from "../shell/colours.js";
@@ -16,18 +16,18 @@ import { panned, recentView, type TimeView, wholeRun, windowOf, zoomed } from ".
 
 interface StreamProps {
   readonly bars: StreamBars;
-  /** The present, since the start of the scheduler; the end of the last run if nothing goes on. */
+  /** The current time in ms since the scheduler started, or the end of the last run if the cluster is idle. */
   readonly endMs: number;
   readonly nameOf: (address: string) => string;
-  /** Pixels that all rows may take. */
+  /** The height in pixels available for the rows. */
   readonly room?: number;
-  /** Only the threads of these workers. */
+  /** If set, only these workers are shown. */
   readonly workers?: ReadonlySet<string> | null;
 }
 
 const narrowWidth = 700;
 const gutterWidth = 120;
-/** How far from a bar one still points at it. */
+/** The pointer hits a bar within this distance. */
 const slackPixels = 3;
 
 export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: StreamProps) {
@@ -41,7 +41,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
   const run = { fromMs: bars.firstMs, toMs: endMs, recentMs: bars.recentMs };
   const window = windowOf(view, run);
   const { lanes } = bars.told;
-  // Lanes only grow.
+  // Lanes are only appended, so their count suffices to detect a change.
   const rows = useMemo(() => arrange(lanes, room, only), [lanes.length, room, only]);
   const joined = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });
 
@@ -117,7 +117,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
   );
 }
 
-/** What rows and colours stand for, where it is not as one would think. */
+/** Returns a note that explains grouped rows and merged bars, if there are any. */
 function explain(
   rows: Rows,
   { joined, msPerPixel }: { joined: number; msPerPixel: number },
@@ -138,10 +138,10 @@ function explain(
 
 type Scene = Omit<Parameters<Picture["draw"]>[1], "nameOf"> & Pick<StreamProps, "nameOf">;
 
-/** While one moves: then a picture that is quick is better than one that is sharp. */
+/** Redraws closer together than this count as movement, and use a lower resolution for speed. */
 const movingMs = 120;
 
-/** Draws when something has changed that can be seen, at most once in a frame. */
+/** Redraws after visible changes, at most once per frame. Returns the number of merged bars. */
 function usePicture(canvas: RefObject<HTMLCanvasElement | null>, scene: Scene): number {
   const picture = useMemo(() => new Picture(), []);
   const drawnMs = useRef(0);
@@ -150,9 +150,9 @@ function usePicture(canvas: RefObject<HTMLCanvasElement | null>, scene: Scene): 
   const { bars, rows, window, width, gutter, nameOf } = scene;
   const spanMs = window.toMs - window.fromMs;
   const toPixel = Math.round((window.toMs / spanMs) * (width - gutter) * devicePixelRatio);
-  // All colours change with it.
+  // A theme change invalidates all colours.
   useLayoutEffect(() => picture.forgetColours(), [isDark, picture]);
-  // A window that moves by less is the same.
+  // Depends on `toPixel`, so that movements of less than a pixel cause no redraw.
   useLayoutEffect(() => {
     const draw = (isMoving: boolean) => {
       if (canvas.current === null || width === 0) return;
@@ -176,12 +176,12 @@ function usePicture(canvas: RefObject<HTMLCanvasElement | null>, scene: Scene): 
 
 interface Keys {
   zoom(factor: number): void;
-  /** By a share of what is seen. */
+  /** Pans by a fraction of the visible window. */
   pan(share: number): void;
   show(view: TimeView): void;
 }
 
-/** Anywhere on the page, unless somebody writes or reads details. */
+/** Installs page-wide shortcuts, which are ignored while a form field or the details have the focus. */
 function useKeys({ zoom, pan, show }: Keys): void {
   useEffect(() => {
     const acts: Readonly<Record<string, () => void>> = {

@@ -1,4 +1,4 @@
-// Says what somebody points at in the task stream.
+// The task stream's tooltip.
 import { count, duration, number } from "../shell/formats.js";
 import type { Bar, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
@@ -9,7 +9,7 @@ export interface Pointed {
   readonly y: number;
   readonly atMs: number;
   readonly row: Row;
-  /** Null: there is none, or the row has many threads. */
+  /** Null if there is no bar here, or if the row combines several threads. */
   readonly bar: Bar | null;
 }
 

@@ -1,5 +1,6 @@
-// Which stretch of time the task stream shows, and how it changes. Times count from the start of the
-// scheduler. A run goes from its first task to the present, or to the end of the last one if nothing goes on.
+// Computes the task stream's visible time window, with zooming and panning. Times are relative to the
+// scheduler's start. A run extends from the first task to the present, or to the end of the last task if
+// the cluster is idle.
 
 export interface TimeWindow {
   readonly fromMs: number;
@@ -7,14 +8,14 @@ export interface TimeWindow {
 }
 
 export interface Run extends TimeWindow {
-  /** Since when there was always something to do. */
+  /** The start of the latest period of continuous activity. */
   readonly recentMs: number;
 }
 
 export interface TimeView {
-  /** `recent`: the latest work, or the last ten minutes of it. */
+  /** The window's length. `recent` covers the latest period of activity, up to ten minutes. */
   readonly spanMs: number | "recent";
-  /** Null: it ends with the present, and moves with it. */
+  /** Null if the window follows the current time. */
   readonly fromMs: number | null;
 }
 
@@ -33,7 +34,7 @@ export function windowOf({ spanMs, fromMs }: TimeView, run: Run): TimeWindow {
   return { fromMs: from, toMs: from + span };
 }
 
-/** @param factor - above 1: closer; `atMs` stays where it is */
+/** Zooms around `atMs`. A factor above 1 zooms in. */
 export function zoomed(view: TimeView, factor: number, atMs: number, run: Run): TimeView {
   const { fromMs, toMs } = windowOf(view, run);
   const spanMs = Math.max(leastMs, Math.min(lengthOf(run), (toMs - fromMs) / factor));
@@ -46,7 +47,7 @@ export function panned(view: TimeView, byMs: number, run: Run): TimeView {
   return placed(fromMs + byMs, toMs - fromMs, run);
 }
 
-/** Who comes to the end follows the present again; who sees the whole run goes on seeing it. */
+/** Positions the window. At the end of the run it resumes following, and if it covers the run it grows with it. */
 export function placed(fromMs: number, spanMs: number, run: Run): TimeView {
   if (spanMs >= lengthOf(run)) return wholeRun;
   if (fromMs >= run.toMs - spanMs - spanMs / 500) return { spanMs, fromMs: null };
@@ -60,7 +61,7 @@ const steps = [
   ...[1, 2, 3, 6, 12, 24, 48, 96, 168].map((h) => h * 3_600_000),
 ];
 
-/** Round times of day between two, at most so many. */
+/** Returns about `most` or fewer ticks at round local times, and the step between them. */
 export function ticks(fromMs: number, toMs: number, most: number): readonly [number[], number] {
   const spanMs = toMs - fromMs;
   const stepMs = steps.find((step) => spanMs / step <= most) ?? spanMs;
@@ -71,7 +72,7 @@ export function ticks(fromMs: number, toMs: number, most: number): readonly [num
   return [at, stepMs];
 }
 
-/** `14:03`, `14:03:05`, `05.120 s`: as exact as the step is. */
+/** Formats a tick with the precision of its step: `14:03`, `14:03:05` or `05.120 s`. */
 export function tickLabel(ms: number, stepMs: number): string {
   const then = new Date(ms);
   if (stepMs >= 24 * 3_600_000) {
