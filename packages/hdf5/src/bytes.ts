@@ -1,14 +1,13 @@
-// A growing little-endian byte buffer: the pen with which every HDF5 structure is written.
-// It knows integers and bytes, nothing of HDF5.
+// A growable little-endian byte buffer, used to write all HDF5 structures.
 
-/** What HDF5 stores where there is no address or no limit. */
+/** HDF5's marker for an undefined address or an unlimited size. */
 export const UNDEFINED = 0xffff_ffff_ffff_ffffn;
 
 export class ByteWriter {
   #bytes: Buffer;
   #length = 0;
 
-  /** Every byte is written before it is shown, so small ones may share memory that was used. */
+  /** Uninitialized, pooled memory is safe here, because only written bytes are exposed. */
   constructor(capacityBytes = 64) {
     this.#bytes = Buffer.allocUnsafe(capacityBytes);
   }
@@ -81,7 +80,7 @@ export class ByteWriter {
     return this;
   }
 
-  /** The bytes written so far, not copied: writing on may leave this view behind. */
+  /** Returns a view of the bytes written so far. Later writes may reallocate the buffer, leaving the view stale. */
   finish(): Uint8Array {
     return this.#bytes.subarray(0, this.#length);
   }

@@ -1,5 +1,5 @@
-// Conversion between dtypes that refuses to lose information unless asked to.
-// Rounding to a narrower float is not counted as loss, overflow and dropped digits of integers are.
+// Converts arrays between dtypes, and refuses lossy conversions by default. Overflow and rounded integers
+// count as loss, but rounding a float to a narrower float does not.
 import {
   isFixedString,
   isNumericDtype,
@@ -45,7 +45,7 @@ export function convert(array: NDArray, dtype: string, options: ConvertOptions =
   }
   const isText = (name: string) => name === "str" || isFixedString(name);
   if (isText(from) && isText(to)) return { data, shape, dtype: to };
-  // Nothing is lost where there is nothing, and an empty list cannot tell what it would hold.
+  // An empty array converts to any dtype, since an empty list has no element type of its own.
   if (data.length === 0) {
     return { data: isNumericDtype(to) ? numericInfo(to).create(0) : [], shape, dtype: to };
   }

@@ -1,7 +1,7 @@
-// The CRC-32 of two blocks in a row, from the checksum of each, so that different processes can sum
-// the parts of one file. This is `crc32_combine` of zlib, which Node does not expose.
+// Computes the CRC-32 of two concatenated blocks from their checksums, so that different processes can
+// checksum parts of one file. This is zlib's `crc32_combine`, which Node does not expose.
 
-/** With reversed bits, as are all polynomials here: the highest bit is x^0. */
+/** All polynomials here are bit-reversed: the highest bit is x^0. */
 const POLYNOMIAL = 0xedb88320;
 const X_TO_THE_8 = 0x00800000;
 
@@ -16,7 +16,7 @@ export function crc32Combine(first: number, second: number, secondBytes: number)
   return (shifted ^ second) >>> 0;
 }
 
-/** Modulo the polynomial. */
+/** Multiplies two polynomials modulo the CRC polynomial. */
 function multiply(a: number, b: number): number {
   let product = 0;
   let term = b;

@@ -1,5 +1,4 @@
-// Shapes and selections as HDF5 spells them: dataspace message bodies and serialized selections.
-// Knows no elements and no addresses: only extents, starts and counts.
+// Encodes shapes as HDF5 dataspace messages, and serializes selections.
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { Hdf5Error } from "./errors.js";
 import { RANK_MAX } from "./limits.js";
@@ -36,7 +35,7 @@ export function selectAll(): Uint8Array {
   return new ByteWriter().u32(ALL).u32(1).u32(0).u32(0).finish();
 }
 
-/** The selection of one block; `Infinity` in `count` means to the end, however far it grows. */
+/** Encodes the selection of one block. A `count` of `Infinity` selects to the end of an unlimited dimension. */
 export function selectBlock(start: readonly number[], count: readonly number[]): Uint8Array {
   const rank = start.length;
   const far = start.some((from, i) => from + count[i]! > 0xffff_ffff);

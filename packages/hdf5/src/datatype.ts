@@ -1,5 +1,5 @@
-// How each element type is spelled in HDF5: the body of a datatype message.
-// complex and bool follow h5py's conventions (compound {r, i}; int8 enum FALSE/TRUE).
+// Encodes element types as HDF5 datatype messages. Complex and bool follow h5py's conventions: a compound
+// {r, i}, and an int8 enum FALSE/TRUE.
 import { ByteWriter } from "./bytes.js";
 import {
   type Dtype,
@@ -40,7 +40,8 @@ export function encodeDatatype(dtype: Dtype): Uint8Array {
   if (dtype === "str") return variableString();
   if (isNumericDtype(dtype)) return encodeNumeric(dtype);
   const charset = dtype.startsWith("A") ? ASCII : UTF8;
-  // Readers stop at the first NUL, or at the end of the field; h5dump prints all of those that pad it.
+  // Declare the string NUL-terminated, or h5dump would print the padding. Readers also stop at the field's
+  // end.
   return header(STRING, NULL_TERMINATED | charset, itemBytes(dtype)).finish();
 }
 
@@ -55,7 +56,7 @@ export function dtypeOf(
 
 let names: ReadonlyMap<string, NumericDtype> | undefined;
 
-/** numpy's name for the type of numbers that a datatype message of ours describes. */
+/** Returns the numpy name of a numeric datatype message that this package wrote. */
 function numericDtypeOf(datatype: Uint8Array): NumericDtype | undefined {
   const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
   names ??= new Map(numericDtypes.map((dtype) => [text(encodeNumeric(dtype)), dtype]));

@@ -13,7 +13,7 @@ const HEAP_ID_BYTES = 7;
 const HEAP_OFFSET_BYTES = 4;
 const HEAP_HEADER_BYTES = 146;
 const BLOCK_OVERHEAD_BYTES = 21;
-/** Below this size heap ids would spell lengths with one byte; ids of links always use two. */
+/** In a smaller block, heap ids would encode lengths in one byte, but link ids always use two. */
 const BLOCK_MIN_BYTES = 65_536;
 const CHECKSUM_BLOCKS = 0x02;
 
@@ -36,7 +36,7 @@ export function encodeDenseLinks(links: readonly EncodedLink[], body: FileBody):
   });
   records.sort((a, b) => a.hash - b.hash || Buffer.compare(a.name, b.name));
   const packed = new ByteWriter(records.length * RECORD_BYTES);
-  // What follows the hash is the id of the message in the heap.
+  // Each record is the name's hash followed by the message's heap id.
   for (const { hash, offset, bytes } of records) packed.u32(hash).u8(0).u32(offset).u16(bytes);
   return { heapAddress, indexAddress: encodeIndex(packed.finish(), body) };
 }
@@ -67,7 +67,7 @@ function encodeHeap(
   block.u32(0);
   for (const { message } of links) block.bytes(message);
   const bytes = block.zeros(blockBytes - used).finish();
-  // The checksum covers the whole block with its own place taken as zero.
+  // The checksum covers the whole block, with the checksum field set to zero.
   bytes.set(new ByteWriter().u32(lookup3(bytes)).finish(), checksumAt);
   body.append(bytes);
   body.append(heapHeader({ blockBytes, used, count: links.length, blockAddress }));
@@ -147,7 +147,7 @@ function leafCapacity(nodeBytes: number): number {
   return Math.floor((nodeBytes - LEAF_OVERHEAD_BYTES) / RECORD_BYTES);
 }
 
-/** Children of an inner node whose pointers are an address and a 2-byte count. */
+/** Returns how many children fit in an inner node. Each pointer is an address and a 2-byte count. */
 function innerCapacity(nodeBytes: number): number {
   const pointerBytes = 10;
   const records = (nodeBytes - LEAF_OVERHEAD_BYTES - pointerBytes) / (RECORD_BYTES + pointerBytes);

@@ -1,5 +1,5 @@
-// Dimension scales: vectors that stand for a dimension of others, which refer to them and are referred to.
-// HDF5 has them as attributes with addresses in both directions, so that scales are finished last.
+// Writes dimension scales: vectors that label a dimension of other datasets. A scale and its datasets store
+// each other's addresses in attributes, so the scale's header is completed last.
 
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
 import { ByteWriter, UNDEFINED } from "./bytes.js";
@@ -21,10 +21,10 @@ import type { DatasetNode, GroupNode, Member } from "./tree.js";
 
 const LAYOUT_CONTIGUOUS = 1;
 const ADDRESS_BYTES = 8;
-/** An address, the number of the dimension, and room that C leaves behind it. */
+/** The size of a back reference: an address, the dimension's index, and C struct padding. */
 const REFERENCE_BYTES = 16;
 
-/** A scale whose header is in the file, but not yet whom it refers to. */
+/** A scale whose header has been placed in the file, but whose back references are incomplete. */
 interface Begun {
   readonly header: Buffer;
   readonly place: HeaderPlace;
@@ -35,7 +35,7 @@ interface Begun {
 
 export class DimensionScales implements ScaleAddresses {
   readonly #scales = new Map<string, DatasetNode>();
-  /** How many dimensions name each. */
+  /** The number of dimensions that use each scale. */
   readonly #uses = new Map<string, number>();
   readonly #begun = new Map<DatasetNode, Begun>();
 
@@ -46,13 +46,13 @@ export class DimensionScales implements ScaleAddresses {
     if (this.#scales.size > 0) this.#count(root);
   }
 
-  /** Address of the header of a scale, which is written when somebody first asks. */
+  /** Returns the address of a scale's header, writing the scale on first use. */
   addressOf(node: DatasetNode, context: FileContext): number {
     const begun = getOrInsert(this.#begun, node, () => this.#begin(node, context));
     return begun.place.address;
   }
 
-  /** @throws Hdf5Error if there is none */
+  /** @throws Hdf5Error if no scale has this name */
   named(name: string): DatasetNode {
     const scale = this.#scales.get(name);
     if (scale !== undefined) return scale;
@@ -60,7 +60,7 @@ export class DimensionScales implements ScaleAddresses {
     throw new Hdf5Error("invalid-option", message, { name });
   }
 
-  /** A dataset at `address` has the scale for one of its dimensions. */
+  /** Records that the dataset at `address` uses the scale for the given dimension. */
   refer(scale: DatasetNode, address: number, dimension: number): void {
     const begun = this.#begun.get(scale) as Begun;
     const at = begun.referencesAt + REFERENCE_BYTES * begun.references++;
@@ -105,7 +105,7 @@ export class DimensionScales implements ScaleAddresses {
   }
 }
 
-/** Writes a header; `dimensions` names the scales of its dataset. @returns its address */
+/** Appends a dataset's header, attaches the scales named in `dimensions`, and returns the header's address. */
 export function appendWithDimensions(
   header: ObjectHeader,
   dimensions: readonly string[] | undefined,
@@ -118,7 +118,7 @@ export function appendWithDimensions(
     new ByteWriter().u64(scales.addressOf(node, context)).finish(),
   );
   const lists = new ByteWriter();
-  // Each dimension could have several scales.
+  // The format allows several scales per dimension, so write a list of one.
   for (const { address, index } of heap.store(addresses)) lists.u32(1).u64(address).u32(index);
   const list = {
     datatype: listOfReferences(),
@@ -134,7 +134,7 @@ export function appendWithDimensions(
 const membersOf = ({ members }: GroupNode): Iterable<[string, Member]> =>
   members instanceof Map ? members : Object.entries(members);
 
-/** Of exactly the type that HDF5's own functions expect: ASCII with a closing NUL. */
+/** Encodes a text attribute as NUL-terminated ASCII, the exact type that HDF5's own functions expect. */
 function textAttribute(name: string, text: string): Uint8Array {
   const bytes = new ByteWriter().cString(text).finish();
   const datatype = new ByteWriter().u8(0x13).u8(0).u8(0).u8(0).u32(bytes.length).finish();

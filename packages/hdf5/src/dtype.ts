@@ -1,5 +1,5 @@
-// The element types we can store, under numpy's names, and which typed array carries each.
-// It knows JavaScript arrays and names; how a type is spelled in HDF5 is in object-header.ts.
+// The supported element types under their numpy names, and the typed array for each. Their HDF5 encoding is
+// in datatype.ts.
 import { Hdf5Error } from "./errors.js";
 
 /** Element types held in typed arrays. */
@@ -20,8 +20,8 @@ export type NumericDtype =
   | "bool";
 
 /**
- * numpy's names; `str` is variable-length UTF-8, `S<n>` is UTF-8 in a fixed `n` bytes. `A<n>` is the same
- * for ASCII, and says so in the file: some readers know no other text.
+ * An element type, by its numpy name. `str` is variable-length UTF-8, and `S<n>` is UTF-8 in `n` bytes.
+ * `A<n>` is fixed-width text marked as ASCII, for readers that support no other text.
  */
 export type Dtype = NumericDtype | "str" | `S${number}` | `A${number}`;
 
@@ -118,10 +118,10 @@ export function isFixedString(dtype: string): dtype is `S${number}` | `A${number
 }
 
 /**
- * Bytes of the fields that texts are in.
+ * Returns the width in bytes of a fixed-width string type.
  *
- * @param dtype - any name of an element type
- * @returns undefined for text of variable length, and for numbers
+ * @param dtype - the name of any element type
+ * @returns undefined for variable-length strings and for numbers
  * @example
  * textWidth("S16"); // 16
  */
@@ -166,7 +166,7 @@ type ViewConstructor = new (
   length: number,
 ) => TypedArray;
 
-/** What each kind of typed array stands for by itself, and the class that carries it here. */
+/** The default dtype and the view class for each kind of typed array. */
 const BY_TAG: Readonly<Record<string, readonly [NumericDtype, ViewConstructor]>> = {
   Int8Array: ["int8", Int8Array],
   Uint8Array: ["uint8", Uint8Array],
@@ -183,8 +183,8 @@ const BY_TAG: Readonly<Record<string, readonly [NumericDtype, ViewConstructor]>>
 };
 
 /**
- * The dtype of a typed array and its data in a class of ours. Arrays of other realms (vm contexts)
- * and the Float16Array of newer Nodes are viewed anew, so that `instanceof` can be trusted.
+ * Returns the dtype and data of a typed array. Arrays from other realms (vm contexts) and the Float16Array
+ * of newer Node versions get a new view, so that `instanceof` works on the result.
  */
 export function nativeArray(given: TypedArray): { data: TypedArray; dtype: NumericDtype } {
   const [dtype, View] = BY_TAG[given[Symbol.toStringTag]]!;

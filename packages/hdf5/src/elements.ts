@@ -1,5 +1,5 @@
-// Elements as they lie in the file: a byte view of numbers, heap references or padding for text.
-// Where the bytes go is for the caller; shapes were checked when the array was made.
+// Encodes array elements: numbers as byte views, and strings as heap references or padded fields. Shapes
+// must have been validated already.
 import { ByteWriter } from "./bytes.js";
 import { type Dtype, isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
@@ -44,7 +44,7 @@ function variableText(texts: readonly string[], heap: GlobalHeap): Uint8Array {
   return writer.finish();
 }
 
-/** Texts in fields of one width. */
+/** Encodes strings as NUL-padded fields of a fixed width. */
 export function fixedText(texts: readonly string[], dtype: Dtype): Uint8Array {
   const width = itemBytes(dtype);
   const isAscii = dtype.startsWith("A");
@@ -67,12 +67,11 @@ export function fixedText(texts: readonly string[], dtype: Dtype): Uint8Array {
   return bytes;
 }
 
-/** Every Node that we run on has it, and it is several times quicker than a pattern. */
+/** `isWellFormed` exists in all supported Node versions, and is several times faster than a regex. */
 type WellFormed = string & { isWellFormed(): boolean };
 
 /**
- * Whether HDF5 can hold a text: it is a C string in UTF-8, which carries no NUL character and no half
- * of a surrogate pair.
+ * Whether HDF5 can store a string. It uses UTF-8 C strings, which cannot contain NUL or lone surrogates.
  *
  * @example
  * isStorableText("a\0b"); // false
@@ -81,7 +80,7 @@ export function isStorableText(text: string): boolean {
   return !text.includes("\0") && (text as WellFormed).isWellFormed();
 }
 
-/** What HDF5 cannot hold is refused, not damaged. */
+/** Encodes a string as UTF-8. Throws if HDF5 could not store it unchanged. */
 export function encodeText(text: string): Uint8Array {
   if (!isStorableText(text)) {
     throw new Hdf5Error(

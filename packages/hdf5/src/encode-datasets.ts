@@ -1,5 +1,5 @@
-// Datasets: with elements of their own, contiguous or in one deflated chunk; with elements that are made
-// while the file is written; or put together from other files. Nothing is written to disk here.
+// Encodes datasets: contiguous, compressed in a single chunk, constant, or streamed while the file is
+// written.
 import { deflateSync } from "node:zlib";
 import { totalBytes } from "@acme/runtime/values";
 import { ByteWriter, minimalWidth, UNDEFINED } from "./bytes.js";
@@ -53,16 +53,16 @@ export function encodeDataset(node: DatasetNode, context: FileContext): number {
   return appendWithDimensions(header, node.dimensions, context);
 }
 
-/** Writes the header of an array that is one element many times. */
+/** Writes the header of a dataset whose elements are all equal. */
 export function encodeRepeatedDataset(node: RepeatedDatasetNode, context: FileContext): number {
   const { array, shape, dimensions } = node;
   const [element] = elementBlocks(array, context.heap);
-  // netCDF's reader breaks down at text that is a fill value.
+  // The netCDF reader fails on string fill values.
   if (!isNumericDtype(array.dtype) || element === undefined) {
     throw new Hdf5Error("invalid-option", "only a number can be repeated; store texts one by one");
   }
   const bytes = shape.reduce((product, size) => product * size, element.length);
-  // What was never written shows as the fill value.
+  // No storage is allocated, so readers see the fill value everywhere.
   const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(UNDEFINED).u64(bytes);
   const header = new ObjectHeader()
     .add(MessageType.dataspace, encodeDataspace(shape))
@@ -94,7 +94,7 @@ function addChunk(
   const deflated = deflateSync(shuffled ? shuffle(elements, size) : elements, { level: node.gzip });
   const address = context.body.append(deflated);
   const dimensions = [...node.array.shape, size];
-  // HDF5 2.0 refuses dimensions spelled with more bytes than the largest of them needs.
+  // HDF5 2.0 rejects dimensions encoded in more bytes than the largest dimension needs.
   const width = minimalWidth(Math.max(...dimensions));
   const layout = new ByteWriter().u8(4).u8(LAYOUT_CHUNKED).u8(CHUNK_IS_FILTERED);
   layout.u8(dimensions.length).u8(width);
@@ -111,7 +111,7 @@ function encodeFilters(shuffleBytes: number, level: number): Uint8Array {
   return writer.u16(FILTER_DEFLATE).u16(0).u16(1).u32(level).finish();
 }
 
-/** All first bytes, then all second bytes, ...: neighbours alike deflate better. */
+/** Groups the elements' first bytes, then their second bytes, and so on, which compresses better. */
 function shuffle(bytes: Uint8Array, size: number): Uint8Array {
   const count = bytes.length / size;
   const out = new Uint8Array(bytes.length);
@@ -122,8 +122,8 @@ function shuffle(bytes: Uint8Array, size: number): Uint8Array {
   return out;
 }
 
-// Datasets whose elements are made while the file is written, so that an array need not fit into
-// memory. Where the elements come from is the caller's business; how many there are is checked.
+// A streamed dataset produces its elements while the file is written, so it need not fit in memory. The
+// number of bytes produced is checked.
 
 /** Leaves room for the elements and writes the header; returns the address of the header. */
 export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileContext): number {
@@ -141,7 +141,7 @@ export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileCo
   return appendWithDimensions(header, node.dimensions, context);
 }
 
-/** Where a datatype has the size of one element. */
+/** The offset of the element size in a datatype message. */
 const ITEM_BYTES_AT = 4;
 
 function elementOf(dtype: string | Uint8Array) {
@@ -154,10 +154,11 @@ function elementOf(dtype: string | Uint8Array) {
 }
 
 /**
- * The bytes of the element that stands for what is not there: NaN, 0 for whole numbers, an empty text.
+ * Returns the bytes of the placeholder for a missing element: NaN for floats, 0 for integers, or an empty
+ * string.
  *
- * @param name - numpy name of a type of numbers, or of text of one width
- * @throws Hdf5Error `invalid-option` for text of variable length
+ * @param name - the numpy name of a numeric or fixed-width string type
+ * @throws Hdf5Error `invalid-option` for variable-length strings
  * @example
  * missingElement("float32"); // the four bytes of NaN
  */

@@ -1,5 +1,5 @@
-// The walk over a tree: groups and their links, then the superblock that makes bytes a file.
-// Gives back bytes: names of files, disks and publication are left to publish-file.ts.
+// Encodes a tree of groups, links and datasets as the bytes of an HDF5 file. publish-file.ts writes them to
+// disk.
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDenseLinks } from "./dense-links.js";
 import { DimensionScales } from "./dimension-scales.js";
@@ -44,7 +44,7 @@ export function encodeFile(root: GroupNode): Uint8Array[] {
   return encodeParts(root).map(bytesNow);
 }
 
-/** @throws Hdf5Error for bytes that are yet to be made */
+/** @throws Hdf5Error if the part is streamed */
 function bytesNow(part: Part): Uint8Array {
   if (part instanceof Uint8Array) return part;
   const message = "a streamed dataset has no bytes yet; publish the file";
@@ -52,9 +52,9 @@ function bytesNow(part: Part): Uint8Array {
 }
 
 /**
- * The same with parts that are yet to be made.
+ * Like {@link encodeFile}, but also allows streamed parts.
  *
- * @param places - gets the place of each array: of members before the attributes of their group
+ * @param places - collects the location of each array, with a group's members before its attributes
  */
 export function encodeParts(root: GroupNode, places?: Places): Part[] {
   const scales = new DimensionScales(root);
@@ -78,7 +78,7 @@ export function encodeParts(root: GroupNode, places?: Places): Part[] {
 }
 
 /**
- * A file that is begun before all of it is known.
+ * A partly encoded file, to which groups can be added before the whole tree is known.
  *
  * @example
  * const draft = new FileDraft();
@@ -87,7 +87,7 @@ export function encodeParts(root: GroupNode, places?: Places): Part[] {
  * await publishFile("f.h5", file({ members: { first }, draft }));
  */
 export class FileDraft {
-  /** What the encoder goes on with. */
+  /** The encoder state from which the rest of the file is encoded. */
   readonly context: Omit<FileContext, "scales">;
 
   constructor() {
@@ -96,7 +96,7 @@ export class FileDraft {
     this.context = { body, heap, needsHdf5v110: false, places: undefined, templates: new Map() };
   }
 
-  /** Encodes a group, which a file may have as a member later. */
+  /** Encodes a group now, and returns a node to use as a member of the final tree. */
   add(node: FilledGroupNode): WrittenGroupNode {
     const context = { ...this.context, scales: noScales };
     const encode = (one: GroupNode, own: FileContext) => encodeGroup("", one, own);
@@ -170,19 +170,17 @@ function targetOf(path: string, member: Member, context: FileContext): LinkTarge
   return { type: "hard", address: encodeMember(path, member, context) };
 }
 
-/** Says where in the file an error arose, once, at the innermost member. */
+/** Adds the path of the innermost member to an error. */
 function withMember(error: unknown, member: string): unknown {
   if (!(error instanceof Hdf5Error) || "member" in error.fields) return error;
   const fields = { ...error.fields, member };
   return new Hdf5Error(error.code, `${member}: ${error.message}`, fields, error);
 }
 
-// Files that differ in numbers only: one is encoded as any other, and the rest are copies of it with
-// other numbers in their places. What the numbers mean is for others to say.
 
 /**
- * A small file as the pattern of others like it. Filling one in takes a tenth of the time of encoding
- * it, and gives the same bytes.
+ * A template for small files that differ only in their numbers. Filling it in produces the same bytes as
+ * encoding the file, in a tenth of the time.
  *
  * @example
  * const stencil = new Stencil(file({
@@ -196,7 +194,7 @@ export class Stencil {
   readonly #places: readonly ValuePlace[];
 
   /**
-   * @param root - a file of the kind; texts and names stay as they are here
+   * @param root - a sample file, whose strings and names all copies share
    * @throws Hdf5Error as `encodeFile` does, and for compressed or streamed datasets
    */
   constructor(root: GroupNode) {
@@ -206,10 +204,11 @@ export class Stencil {
   }
 
   /**
-   * @param numbers - of every dataset and attribute that holds numbers, in the order of the tree, but
-   *   members before the attributes of their group; each as long as the one in the pattern
-   * @returns the bytes of the whole file
-   * @throws Hdf5Error `invalid-option` if there are more or fewer
+   * Returns the bytes of a copy of the file with new numbers.
+   *
+   * @param numbers - one array for each numeric dataset and attribute, in tree order with a group's members
+   *   before its attributes
+   * @throws Hdf5Error `invalid-option` if the number or sizes of the arrays differ from the template's
    */
   fill(numbers: readonly TypedArray[]): Uint8Array {
     const places = this.#places;

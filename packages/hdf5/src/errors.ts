@@ -1,7 +1,6 @@
-// The one error class of this package: a literal `code` to switch on, structured fields, `cause`.
-// It mirrors the product's error shape but knows no other package.
+// The package's error class. Like acme's other errors, it has a `code`, structured fields and a `cause`.
 
-/** What went wrong, for `switch`. */
+/** Identifies the kind of error. */
 export type Hdf5ErrorCode =
   | "unsupported-value"
   | "ragged-array"
@@ -21,11 +20,11 @@ export type Hdf5ErrorCode =
   | "write-failed"
   | "read-failed";
 
-/** Facts that belong to one error, e.g. `{ path, bytes }`. */
+/** Structured details of an error, such as `{ path, bytes }`. */
 export type ErrorFields = Readonly<Record<string, string | number | bigint>>;
 
 /**
- * Every operating error this package throws.
+ * The class of all operational errors that this package throws.
  *
  * @example
  * try {

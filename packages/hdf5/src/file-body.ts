@@ -5,10 +5,10 @@ import { COALESCE_BELOW_BYTES, SHARED_BLOCK_BYTES, SHARED_MIN_BYTES } from "./li
 import type { StreamedDatasetOptions } from "./tree.js";
 
 const ALIGNMENT = 8;
-/** Small blocks that are put together before there is a new piece: growing it copies it. */
+/** The buffer of small blocks is closed at this size, because growing it requires a copy. */
 const PENDING_BYTES = 1 << 20;
 
-/** Bytes that are made while the file is written. */
+/** Bytes that are produced while the file is written. */
 interface LaterBytes {
   readonly length: number;
   readonly blocks: StreamedDatasetOptions["blocks"];
@@ -43,7 +43,7 @@ export class FileBody {
     return address;
   }
 
-  /** Adds a copy of a small block, which may be changed until the next one is added. */
+  /** Appends a copy of a small block. The copy may be modified until the next block is appended. */
   appendCopy(bytes: Uint8Array): { readonly address: number; readonly copy: Buffer } {
     const address = this.align();
     if (this.#pending.length > PENDING_BYTES) this.#flush();
@@ -54,8 +54,8 @@ export class FileBody {
   }
 
   /**
-   * Adds the elements of an array. All parts of a large one are kept by reference, also a short last
-   * one: another process may have its bytes.
+   * Appends an array's elements. All parts of a large array are kept by reference, even a short last part,
+   * because another process may hold the actual bytes.
    *
    * @param copiedTo - as in `DatasetOptions`
    */
@@ -92,13 +92,13 @@ export class FileBody {
     return this.#parts;
   }
 
-  /** Where the next block begins. */
+  /** Pads the file to the alignment, and returns the address of the next block. */
   align(): number {
     this.#padTo(ALIGNMENT, 0);
     return this.#end;
   }
 
-  /** Up to the next address that is so many bytes past a multiple of the unit. */
+  /** Pads until the end address modulo `unit` equals `past`. */
   #padTo(unit: number, past: number): void {
     const padding = (unit + past - (this.#end % unit)) % unit;
     this.#pending.zeros(padding);

@@ -1,5 +1,4 @@
-// What every part of one file being encoded shares: its bytes, its heap, and what readers need.
-// Only types; the walk in encode-file.ts makes one per file.
+// The types of the state that encoders share while encoding one file. encode-file.ts creates this state.
 import type { FileBody } from "./file-body.js";
 import type { GlobalHeap } from "./global-heap.js";
 import type { DatasetNode, GroupNode } from "./tree.js";
@@ -9,25 +8,25 @@ export interface FileContext {
   readonly heap: GlobalHeap;
   /** Set by parts that HDF5 1.8 cannot read; the superblock then says so (version 3). */
   needsHdf5v110: boolean;
-  /** Takes down where values and addresses lie, for whoever wants to put others there. */
+  /** If set, records the locations of values and addresses, so that a template can be patched later. */
   readonly places: Places | undefined;
-  /** Of the dimensions that datasets name. */
+  /** The file's dimension scales. */
   readonly scales: ScaleAddresses;
-  /** Groups that others are like, as they were encoded for this file. */
+  /** The group templates already encoded for this file. */
   readonly templates: Map<GroupNode, GroupTemplate>;
 }
 
-/** The vectors that stand for dimensions; see dimension-scales.ts. */
+/** Looks up dimension scales; see dimension-scales.ts. */
 export interface ScaleAddresses {
   addressOf(node: DatasetNode, context: FileContext): number;
-  /** @throws Hdf5Error if there is none */
+  /** @throws Hdf5Error if no scale has this name */
   named(name: string): DatasetNode;
   refer(scale: DatasetNode, address: number, dimension: number): void;
 }
 
 export interface Places {
   readonly values: ValuePlace[];
-  /** Of what lies in the same file. */
+  /** The offsets of the fields that hold addresses within this file. */
   readonly addresses: number[];
   readonly headers: HeaderPlace[];
 }
@@ -38,17 +37,17 @@ export interface HeaderPlace {
   readonly bytes: number;
 }
 
-/** Where the elements of one array or attribute lie in the file. */
+/** The location of a dataset's or attribute's elements in the file. */
 export interface ValuePlace {
   readonly address: number;
   readonly bytes: number;
-  /** False: text, or references to it. */
+  /** False for strings and string references. */
   readonly isNumbers: boolean;
-  /** The header that holds them; undefined for datasets. */
+  /** The header that contains the attribute. Undefined for datasets. */
   readonly header: HeaderPlace | undefined;
 }
 
-/** A group as it would lie at the beginning of a file. */
+/** A group encoded as if it started at address 0. */
 export interface GroupTemplate extends Places {
   readonly bytes: Buffer;
   readonly root: number;

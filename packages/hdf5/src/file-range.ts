@@ -1,11 +1,10 @@
-// Bytes of one file on their way into another: copied inside the kernel where that is possible, and
-// else through a buffer. Knows nothing of HDF5.
+// Copies byte ranges between files, in the kernel if possible and otherwise through a buffer.
 import { closeSync, openSync, readSync } from "node:fs";
 import { Hdf5Error } from "./errors.js";
 import { FLUSH_AHEAD_BYTES, SHARED_BLOCK_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";
 
 /**
- * Bytes that lie in a file.
+ * A range of bytes in a file.
  *
  * @example
  * const range = { path: "f_0.h5", at: 4096, length: 8000 };
@@ -17,10 +16,10 @@ export interface FileRange {
   readonly length: number;
 }
 
-/** Appends a range of an open file to the file that is written. @returns how many bytes; 0: it cannot */
+/** Appends a range of an open file to the output. Resolves to the number of bytes copied, or 0 if it cannot copy. */
 export type CopyFrom = (range: { fd: number; at: number; length: number }) => Promise<number>;
 
-/** @returns how many bytes were copied; the rest is for the caller to read and write */
+/** Copies as much as `copy` can, and returns the byte count. The caller must read and write the rest. */
 export async function copyRange({ path, at, length }: FileRange, copy: CopyFrom): Promise<number> {
   const fd = openSync(path, "r");
   let done = 0;
@@ -36,7 +35,10 @@ export async function copyRange({ path, at, length }: FileRange, copy: CopyFrom)
   }
 }
 
-/** A file system shares blocks only if a request covers whole ones, so the two ends go by themselves. */
+/**
+ * Returns the length of the next request. File systems share only whole blocks, so the unaligned ends are
+ * copied separately.
+ */
 function nextPiece(at: number, left: number): number {
   const intoBlock = at % SHARED_BLOCK_BYTES;
   if (intoBlock > 0) return Math.min(left, SHARED_BLOCK_BYTES - intoBlock);
@@ -44,9 +46,9 @@ function nextPiece(at: number, left: number): number {
 }
 
 /**
- * Fills a buffer with the bytes of a file from a position on.
+ * Fills a buffer from a file, starting at offset `start`.
  *
- * @throws Hdf5Error `read-failed` if the file ends before; errors of the file system
+ * @throws Hdf5Error `read-failed` if the file is too short; file system errors are passed on
  * @example
  * await publishFile("f.h5", file());
  * const signature = readInto("f.h5", 0, new Uint8Array(8));

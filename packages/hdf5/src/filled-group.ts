@@ -1,5 +1,5 @@
-// Groups that differ in values only: one is encoded as any other, and the rest are copies of it, moved to
-// their place in the file. What the values mean is for others to say.
+// Encodes groups that differ only in their values. A template is encoded once, and each group is a copy
+// with relocated addresses and its own values.
 
 import { getOrInsert } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";
@@ -15,7 +15,7 @@ import type { FilledGroupNode, FilledValue, GroupNode } from "./tree.js";
 /** Writes a group; returns the address of its header. */
 export type GroupEncoder = (group: GroupNode, context: FileContext) => number;
 
-/** The same for one that is like others. @param encode - for the first of them */
+/** Writes a group from its template, and returns its address. `encode` encodes the template on first use. */
 export function encodeFilledGroup(
   node: FilledGroupNode,
   context: FileContext,
@@ -24,7 +24,7 @@ export function encodeFilledGroup(
   const template = getOrInsert(context.templates, node.template, () =>
     makeTemplate(node.template, context, encode),
   );
-  // Texts take room in the file, so that only afterwards it is known where the group will lie.
+  // Store the strings first, because they take up file space and so affect the group's address.
   const values = withTexts(node, template, context);
   const { address: base, copy: bytes } = context.body.appendCopy(template.bytes);
   for (const at of template.addresses) {
@@ -40,7 +40,7 @@ export function encodeFilledGroup(
   return base + template.root;
 }
 
-/** The values, with references in the places of texts of variable length. */
+/** Returns the values with variable-length strings replaced by heap references. */
 function withTexts(
   { values }: FilledGroupNode,
   { values: places }: GroupTemplate,
@@ -73,7 +73,7 @@ function putValue(bytes: Buffer, place: ValuePlace, value: NonNullable<FilledVal
   }
 }
 
-/** What it refers to in the heap is common to all. */
+/** Encodes a template. All copies share the heap objects that it refers to. */
 function makeTemplate(
   group: GroupNode,
   { heap, scales }: FileContext,

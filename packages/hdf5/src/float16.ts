@@ -1,10 +1,9 @@
-// IEEE half precision in plain arithmetic: Node 20 has no Float16Array.
-// Bit patterns in and out; which arrays hold them is for dtype.ts and convert.ts.
+// Converts between numbers and IEEE half-precision bits, because Node 20 has no Float16Array.
 
 const word = new Uint32Array(1);
 const single = new Float32Array(word.buffer);
 
-/** The number that half-precision bits stand for. */
+/** Decodes half-precision bits. */
 export function float16ToNumber(bits: number): number {
   const sign = bits & 0x8000 ? -1 : 1;
   const exponent = (bits >> 10) & 0x1f;
@@ -21,7 +20,7 @@ export function numberToFloat16(value: number): number {
   const size = Math.abs(value);
   if (size >= 65520) return sign | 0x7c00;
   if (size < 2 ** -14) return sign | roundToEven(size * 2 ** 24);
-  // The exponent is read from the float32 bits below the value, where rounding cannot raise it.
+  // Round down to float32 before reading the exponent, because rounding up could increase it.
   single[0] = size;
   if (single[0]! > size) word[0] = word[0]! - 1;
   const exponent = (word[0]! >>> 23) - 127;

@@ -1,5 +1,5 @@
-// The global heap: where text of variable length and virtual mappings live, in collections of at
-// most 65535 objects. It hands out references (collection address, index) and knows no messages.
+// The global heap, which stores variable-length strings and virtual dataset mappings in collections of at
+// most 65535 objects. Objects are referenced by collection address and index.
 
 import { ByteWriter } from "./bytes.js";
 import type { FileBody } from "./file-body.js";
@@ -14,7 +14,7 @@ export interface HeapReference {
   readonly index: number;
 }
 
-/** One object's room in a collection. */
+/** Returns the bytes that an object occupies in a collection. */
 function roomOf(object: Uint8Array): number {
   return OBJECT_HEADER_BYTES + Math.ceil(object.length / OBJECT_ALIGNMENT) * OBJECT_ALIGNMENT;
 }

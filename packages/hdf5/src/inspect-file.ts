@@ -1,6 +1,5 @@
-// Reads back what a file of ours holds: names, shapes and places of its datasets, and its plain
-// attributes. It understands only what this package writes, and says so of everything else by
-// giving nothing; elements are left where they are.
+// Reads the metadata of an HDF5 file: the names, shapes and locations of its datasets, and its simple
+// attributes. Only files written by this package are supported; other files yield undefined.
 
 import { type FileHandle, open } from "node:fs/promises";
 import { isGone, statOpened, systemCodeOf } from "@acme/runtime/files";
@@ -17,19 +16,19 @@ export interface DatasetSummary {
   readonly shape: readonly number[];
   /** The body of the datatype message: equal bytes are equal types. */
   readonly datatype: Uint8Array;
-  /** numpy's name for it, if its elements are numbers. */
+  /** The numpy dtype, if the elements are numeric. */
   readonly dtype: NumericDtype | undefined;
-  /** Bytes of the fields that texts are in, if they are in such. */
+  /** The string type, if the elements are fixed-width strings. */
   readonly textType: `S${number}` | `A${number}` | undefined;
-  /** Where its elements lie, when they lie in one piece; `at` is undefined for an empty one. */
+  /** The location of the elements, if they are contiguous. `at` is undefined for an empty dataset. */
   readonly contiguous?: { readonly at: number | undefined; readonly bytes: number };
-  /** The elements themselves, of a small file. */
+  /** The elements' bytes, if the file was small enough to be read whole. */
   readonly elements?: Uint8Array;
-  /** The file that it belongs to, if that is a part of another. `contiguous` counts from the start of the other. */
+  /** Set if the dataset's file is embedded in another file. `contiguous.at` is then relative to the outer file. */
   readonly within?: EmbeddedFile;
 }
 
-/** An HDF5 file that is a range of another file. */
+/** An HDF5 file stored as a byte range of another file. */
 export interface EmbeddedFile {
   readonly path: string;
   readonly at: number;
@@ -38,24 +37,24 @@ export interface EmbeddedFile {
   readonly content?: Buffer | undefined;
 }
 
-/** What is in the root of a file. */
+/** The contents of a file's root group. */
 export interface FileSummary {
   readonly bytes: number;
   readonly datasets: readonly DatasetSummary[];
-  /** Whether links lead from there to paths or to other files. */
+  /** Whether the root has soft or external links. */
   readonly hasLinks: boolean;
-  /** Attributes of one text or one 64-bit whole number; others are left out. */
+  /** The scalar string and 64-bit integer attributes. Other attributes are omitted. */
   readonly attributes: ReadonlyMap<string, string | bigint>;
 }
 
 /**
- * Says what a file written by {@link publishFile} holds. The checksums of all headers are
- * compared, those of elements are not: compare crc32 for that.
+ * Describes a file written by {@link publishFile}. Verifies header checksums, but not the elements: compare
+ * the file's crc32 for that.
  *
- * @param source - path of the file, all its bytes, or where it is in another file
- * @param names - the datasets to look at; default: all, which takes long where there are thousands
- * @returns undefined when there is no such file, it is not whole, or of another writer's making
- * @throws Hdf5Error `read-failed` when the file exists and cannot be read
+ * @param source - the file's path, its bytes, or its location within another file
+ * @param names - the datasets to inspect; the default is all, which is slow if there are thousands
+ * @returns undefined if the file is missing, incomplete, or from another writer
+ * @throws Hdf5Error `read-failed` if the file exists but cannot be read
  * @example
  * const found = await inspectFile("f_payload/f_0.h5");
  * console.log(found?.datasets.map(({ name, shape }) => `${name} ${shape}`));
@@ -85,16 +84,16 @@ function locatedIn({ path, at, size }: EmbeddedFile, summary: DatasetSummary): D
   return { ...summary, within, contiguous: { ...contiguous, at: at + contiguous.at } };
 }
 
-/** Gives the datasets of those groups that are there, by name; undefined if the file is gone. */
+/** Returns the datasets of the named groups, omitting missing groups. Undefined if the file no longer exists. */
 export type GroupIndex = (
   names: readonly string[],
 ) => Promise<ReadonlyMap<string, readonly DatasetSummary[]> | undefined>;
 
 /**
- * Reads once where the groups in the root of a file are, so that a few can be inspected at a time.
+ * Indexes the groups in a file's root, so that they can be inspected a few at a time.
  *
- * @returns undefined as {@link inspectFile} does
- * @throws Hdf5Error `read-failed` when the file exists and cannot be read
+ * @returns undefined in the same cases as {@link inspectFile}
+ * @throws Hdf5Error `read-failed` if the file exists but cannot be read
  * @example
  * const inspectGroups = await indexGroups("f.h5");
  * const groups = await inspectGroups?.(["comp_0", "comp_1"]);
@@ -128,7 +127,7 @@ async function withRoot<T>(
   try {
     const handle = content === undefined ? await open(path, "r") : undefined;
     try {
-      // A container is replaced, perhaps by another host.
+      // Check the handle, because a container file may have been replaced, possibly by another host.
       if (handle !== undefined) statOpened(handle.fd, path);
       const file = handle ? await FileBytes.of(handle, part) : new FileBytes(content as Buffer);
       const { size, start } = file;
@@ -148,7 +147,7 @@ async function withRoot<T>(
   }
 }
 
-/** Thrown inside this file only: these bytes are not what this package writes. */
+/** An internal signal that the bytes were not written by this package. */
 class NotOurs extends Error {}
 
 function expectOurs(holds: boolean): asserts holds {
@@ -169,10 +168,10 @@ async function datasetsAt(file: FileBytes, links: readonly HardLink[]): Promise<
   return datasets;
 }
 
-/** A file that is being read; a small one is in memory after a single question to its disk. */
+/** A file being read. A small file is loaded with a single read call. */
 class FileBytes {
   readonly #handle: FileHandle | undefined;
-  /** Where it begins in the file of the handle. */
+  /** The offset of an embedded file within the outer file. */
   readonly #origin: number;
   readonly size: number;
   readonly start: Buffer;
@@ -206,7 +205,7 @@ class FileBytes {
   }
 }
 
-/** Copies them, so that nobody keeps a whole file for a few numbers. */
+/** Attaches a copy of the elements, since a view would keep the whole file in memory. */
 function withElements(summary: DatasetSummary, file: FileBytes): DatasetSummary {
   const { contiguous } = summary;
   if (!file.isAllThere || contiguous === undefined) return summary;
@@ -214,7 +213,7 @@ function withElements(summary: DatasetSummary, file: FileBytes): DatasetSummary 
   return { ...summary, elements: new Uint8Array(file.start.subarray(at, at + bytes)) };
 }
 
-/** The messages of an object header, once its checksum is found right. */
+/** Verifies an object header's checksum and returns its messages. */
 async function header(file: FileBytes, at: number): Promise<Message[]> {
   const start = await file.read(at, 10);
   expectOurs(start.toString("latin1", 0, 4) === "OHDR" && start[4] === 2 && start[5] === 2);
@@ -235,7 +234,7 @@ interface HardLink {
   readonly at: number;
 }
 
-/** Undefined for those that lead elsewhere. */
+/** Returns a group's links, with undefined for each soft or external link. */
 async function linksIn(
   file: FileBytes,
   messages: readonly Message[],
@@ -247,7 +246,7 @@ async function linksIn(
   return [...compact.map(({ body }) => linkOf(body).link), ...found];
 }
 
-/** Links of a large group: one after another in the block of a heap, see links.ts. */
+/** Reads the links of a large group, which are stored consecutively in one heap block; see dense-links.ts. */
 async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined)[]> {
   const heap = await file.read(at, 146);
   expectOurs(heap.toString("latin1", 0, 4) === "FRHP");
@@ -264,7 +263,7 @@ async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined
   return links;
 }
 
-/** @returns no link for one that leads to another file or path */
+/** Parses a link message. `link` is undefined for a soft or external link. */
 function linkOf(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
   expectOurs(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
   const nameBytes = body.readUInt16LE(12);
@@ -312,7 +311,7 @@ async function attributes(
   return found;
 }
 
-/** The texts of variable length whose references lie in this part of a file. */
+/** Reads the variable-length strings whose references are in the given byte range. */
 export async function readTexts(
   path: string,
   at: number,
@@ -331,7 +330,7 @@ export async function readTexts(
   throw new Hdf5Error("read-failed", `${path} is gone or damaged`, { path });
 }
 
-/** A text of variable length: length, address of its heap collection, number in there. */
+/** Reads a string from its reference, which holds the length, the collection's address and the object's index. */
 async function heapText(file: FileBytes, reference: Buffer): Promise<string> {
   const length = reference.readUInt32LE(0);
   const wanted = reference.readUInt32LE(12);
@@ -398,7 +397,7 @@ export async function isCompleteFile(path: string): Promise<boolean> {
   }
 }
 
-/** The end-of-file field, or undefined when these bytes are no intact superblock. */
+/** Returns the end-of-file field, or undefined if the bytes are not a valid superblock. */
 function endOfFile(bytes: Uint8Array): number | undefined {
   if (bytes.length < SUPERBLOCK_BYTES + 4) return undefined;
   if (!SIGNATURE.every((byte, i) => bytes[i] === byte)) return undefined;

@@ -1,10 +1,10 @@
-// Every size and count limit of this package, by name, with the reason for its value.
-// Nothing here reads the environment: the limits are properties of the format or of the kernel.
+// The package's size and count limits, with the reason for each. They follow from the format or the kernel,
+// and are not configurable.
 
 /** One header message holds at most this many bytes (a 16-bit length): HDF5's attribute limit. */
 export const MESSAGE_MAX_BYTES = 65_535;
 
-/** Links kept inside the group's header. Readers search them one by one, so more go to a B-tree. */
+/** The most links stored in a group's header. Readers search these linearly, so larger groups use a B-tree. */
 export const COMPACT_LINKS_MAX = 32;
 
 /** A group that shrinks below this many links may be turned back to compact by libhdf5. */
@@ -28,7 +28,7 @@ export const RANK_MAX = 32;
 /** Larger arrays are stored without compression: one chunk is deflated in one piece in memory. */
 export const GZIP_MAX_BYTES = 2 ** 30;
 
-/** Blocks below this size are copied together, larger ones are written from where they are. */
+/** Blocks below this size are copied into a shared buffer. Larger blocks are written without copying. */
 export const COALESCE_BELOW_BYTES = 16_384;
 
 /** Linux takes at most 1024 pieces per writev. */
@@ -40,22 +40,22 @@ export const WRITE_PIECES_MAX = 1024;
  */
 export const WRITE_CALL_MAX_BYTES = 2 ** 28;
 
-/** The buffer through which streamed datasets pass. New memory for each piece would cost page faults. */
+/** The size of the reused buffer for streamed datasets. Allocating per piece would cause page faults. */
 export const STREAM_BUFFER_BYTES = 2 ** 22;
 
-/** A large file is flushed in the background after so many bytes, so the disk works while more is written. */
+/** A large file is flushed in the background at this interval, so that disk I/O overlaps with writing. */
 export const FLUSH_AHEAD_BYTES = 2 ** 24;
 
-/** The usual block of XFS and Btrfs. Two files can share data that lie at the same offset within one. */
+/** The usual block size of XFS and Btrfs. Two files can share data that has the same offset within a block. */
 export const SHARED_BLOCK_BYTES = 4096;
 
-/** From this size on an array is aligned to such blocks, at under 2 % more space, and copied by the kernel. */
+/** Arrays of at least this size are block-aligned, which costs under 2 % of space, and are copied by the kernel. */
 export const SHARED_MIN_BYTES = 2 ** 18;
 
 /** Node 20 cannot view more than 4 GiB as bytes, so larger arrays become several blocks. */
 export const BLOCK_MAX_BYTES = 2 ** 30;
 
-/** Names tried for a temporary file before giving up (stale ones of a reused process id). */
+/** How many names to try for a temporary file. An earlier process with the same id may have left stale files. */
 export const TEMPORARY_NAMES_MAX = 16;
 
 /**
@@ -64,8 +64,8 @@ export const TEMPORARY_NAMES_MAX = 16;
  */
 export const VIRTUAL_SOURCES_SAFE_MAX = 900;
 
-/** Links that are read back of one group: more would not fit into memory comfortably. */
+/** The most links to read from one group, to bound memory use. */
 export const INSPECTED_LINKS_MAX = 10_000_000;
 
-/** Read of a file in one go when it is inspected: all of one with a small array in it. */
+/** The size of the first read when inspecting a file. It covers the whole file if its array is small. */
 export const INSPECTED_AT_ONCE_BYTES = 16_384;

@@ -1,5 +1,5 @@
-// Link messages: the names in a group, each pointing at an object, a path or another file.
-// A group has few of them in its header, and many in a heap with an index.
+// Encodes link messages, which map a name in a group to an object, a path or another file. Small groups
+// store them in the header, and large groups in an indexed heap.
 import { ByteWriter } from "./bytes.js";
 import { encodeText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
@@ -16,15 +16,15 @@ const HARD = 0;
 const SOFT = 1;
 const EXTERNAL = 64;
 
-/** What a name in a group points at. */
+/** The target of a link. */
 export type LinkTarget =
   { readonly type: "hard"; readonly address: number } | SoftLinkNode | ExternalLinkNode;
 
 export interface EncodedLink {
-  /** UTF-8 bytes of the name: dense groups are sorted by their hash. */
+  /** The name in UTF-8. Dense groups sort their links by its hash. */
   readonly name: Uint8Array;
   readonly message: Uint8Array;
-  /** The message ends with an address of this file. */
+  /** Whether this is a hard link, whose message ends with an address in this file. */
   readonly isHard: boolean;
 }
 
@@ -50,7 +50,7 @@ export function encodeLink(name: string, target: LinkTarget, order: number): Enc
   return { name: nameBytes, message, isHard: target.type === "hard" };
 }
 
-/** A file name relative to the folder of the file that mentions it, checked. */
+/** Returns `file` after checking that it is a relative path. */
 export function relativeFile(file: string): string {
   const absolute = file.startsWith("/") || /^[A-Za-z]:[\\/]/.test(file) || file.startsWith("\\\\");
   if (file !== "" && !absolute) return file;

@@ -3,11 +3,11 @@
 
 const rotate = (x: number, k: number): number => (x << k) | (x >>> (32 - k));
 
-/** Four bytes as one number. */
+/** Reads a little-endian 32-bit word. */
 const word = (bytes: Uint8Array, at: number): number =>
   bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 
-/** The same where bytes from `end` on count as 0. */
+/** Like `word`, but treats the bytes from `end` onwards as 0. */
 function lastWord(bytes: Uint8Array, at: number, end: number): number {
   let value = 0;
   for (let i = Math.min(at + 4, end) - 1; i >= at; i--) value = (value << 8) | bytes[i]!;
@@ -21,7 +21,7 @@ export function lookup3(bytes: Uint8Array): number {
   let b = a;
   let c = a;
   let at = 0;
-  // Byte by byte: a view for whole numbers takes longer to make than a name takes to read.
+  // Read single bytes, because creating a 32-bit view takes longer than hashing a short name.
   for (; end - at > 12; at += 12) {
     a = (a + word(bytes, at)) | 0;
     b = (b + word(bytes, at + 4)) | 0;

@@ -1,5 +1,5 @@
-// Array normalisation: whatever a program calls an array becomes one C-ordered NDArray.
-// It decides shapes and copies; it knows nothing of HDF5. Conversion between dtypes is convert.ts.
+// Normalises typed arrays, nested lists and strided views to a C-ordered NDArray. Conversion between dtypes
+// is in convert.ts.
 import { isContiguous, sizeOf, stridesOf } from "@acme/runtime/values";
 import { convert } from "./convert.js";
 import {
@@ -14,16 +14,16 @@ import {
 } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
 
-/** What array libraries (`ndarray`, `numpy-ts`, zarr chunks, ...) hand out. */
+/** An array as libraries such as `ndarray`, `numpy-ts` and zarr represent it. */
 export interface NDArrayLike {
   readonly data: TypedArray | ArrayLike<number | bigint | boolean | string>;
   readonly shape: ArrayLike<number>;
-  /** Distance of neighbours per dimension, in elements (a complex number is one element). */
+  /** The stride of each dimension, in elements. A complex number is one element. */
   readonly stride?: ArrayLike<number>;
   readonly strides?: ArrayLike<number>;
   /** Index of the first element in `data`, in elements. */
   readonly offset?: number;
-  /** What the entries of `data` mean; needed for float16 (Uint16Array), complex and bool. */
+  /** How to interpret `data`. Required for float16 (Uint16Array), complex and bool. */
   readonly dtype?: string;
 }
 
@@ -41,7 +41,7 @@ export type ArrayInput =
   | Nested<string>;
 
 export interface AsArrayOptions {
-  /** Convert to this dtype. (What the entries of `data` *mean* is said by the input's own dtype.) */
+  /** The dtype to convert to. The input's own dtype determines how its `data` is interpreted. */
   readonly dtype?: string;
   /** Allow the conversion to lose information; see {@link convert}. Default false. */
   readonly lossy?: boolean;
@@ -98,7 +98,7 @@ function normalise(value: unknown): NDArray {
   );
 }
 
-/** Whether the innermost entries are arrays; the first one tells. */
+/** Whether the innermost entries are typed arrays or views, judging by the first. */
 function holdsArrays(list: readonly unknown[]): boolean {
   let entry: unknown = list;
   while (Array.isArray(entry)) entry = entry[0];
@@ -179,7 +179,7 @@ function interpret(view: NDArrayLike): Pick<NDArray, "data" | "dtype"> {
   return { data, dtype };
 }
 
-/** Typed arrays that carry a dtype other than the one they stand for by themselves. */
+/** The storage types allowed for dtypes that have no typed array of their own. */
 const CARRIERS: Readonly<Record<string, readonly NumericDtype[]>> = {
   float16: ["uint16"],
   bool: ["uint8", "int8"],
@@ -194,7 +194,7 @@ const INT64_MAX = 2n ** 63n - 1n;
 const INT64_MIN = -(2n ** 63n);
 const UINT64_MAX = 2n ** 64n - 1n;
 
-/** The array a scalar or nested rectangular array stands for; an empty array is float64. */
+/** Converts a scalar or a nested rectangular array. An empty array becomes float64. */
 function fromNested(value: unknown): NDArray {
   const shape: number[] = [];
   for (let level = value; Array.isArray(level); level = level[0]) shape.push(level.length);
@@ -288,8 +288,10 @@ function storeBigInts(values: readonly bigint[]): { data: NDArray["data"]; dtype
 }
 
 /**
- * @param list - at least one entry, down to the innermost lists
- * @param read - makes an array of an entry that is no list
+ * Stacks arrays of equal shape and dtype along a new first axis.
+ *
+ * @param list - must be non-empty at every level
+ * @param read - converts an innermost entry to an array
  */
 function stackRows(list: readonly unknown[], read: (row: unknown) => NDArray): NDArray {
   const rows = list.map((row) => (Array.isArray(row) ? stackRows(row, read) : read(row)));
@@ -336,7 +338,7 @@ interface StridedLayout {
   readonly entries: number;
 }
 
-/** The first data entry a view touches and the one after its last. */
+/** Returns the half-open range of data entries that a view covers. */
 function viewRange(layout: StridedLayout): [first: number, end: number] {
   const { shape, strides, offset, entries } = layout;
   if (sizeOf(shape) === 0) return [0, 0];

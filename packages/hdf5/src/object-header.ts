@@ -1,5 +1,5 @@
-// Object headers: the list of messages that makes a group or a dataset.
-// It knows framing and checksums; the bodies of the messages come from elsewhere.
+// Encodes object headers, the checksummed lists of messages that define groups and datasets, and their
+// attribute and fill value messages.
 
 import { totalBytes } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";
@@ -31,26 +31,24 @@ export const MessageType = {
 const CONSTANT = 1;
 /** Object header flag: the size of the first chunk takes 4 bytes. */
 const CHUNK_SIZE_4_BYTES = 0x02;
-/** What lies before the messages. */
+/** The size of the fields before the messages. */
 const PREFIX_BYTES = 10;
-/** What lies behind them. */
+/** The size of the checksum after the messages. */
 const CHECKSUM_BYTES = 4;
 
-/** Gives a header its checksum anew, in which something was changed. */
+/** Recomputes the checksum of a modified header. */
 export function closeHeader(file: Buffer, { address, bytes }: HeaderPlace): void {
   const end = address + bytes - CHECKSUM_BYTES;
   file.writeUInt32LE(lookup3(file.subarray(address, end)), end);
 }
 
 export class ObjectHeader {
-  /** What lies behind the last message. */
   static readonly checksumBytes = CHECKSUM_BYTES;
   readonly #messages = new ByteWriter(256);
-  /** Values and addresses among the messages. */
+  /** The offsets of values and addresses within the messages. */
   readonly #values: { at: number; bytes: number; isNumbers: boolean }[] = [];
   readonly #addresses: number[] = [];
 
-  /** Adds a message. */
   add(type: number, body: Uint8Array): this {
     return this.#add(type, body, 0);
   }
@@ -62,7 +60,7 @@ export class ObjectHeader {
     return this;
   }
 
-  /** Adds a message with an address of this file at byte `at`. */
+  /** Adds a message that contains a file address at offset `at`. */
   addAddress(type: number, body: Uint8Array, at: number): this {
     this.#add(type, body, 0);
     this.#addresses.push(this.#messages.length - body.length + at);
@@ -74,7 +72,7 @@ export class ObjectHeader {
     return this.#add(type, body, CONSTANT);
   }
 
-  /** Writes it to the file. @returns its address */
+  /** Appends the header to the file, and returns its address. */
   appendTo({ body, places }: FileContext): number {
     const bytes = this.finish();
     const address = body.append(bytes);
@@ -89,7 +87,7 @@ export class ObjectHeader {
     return address;
   }
 
-  /** The whole, with its checksum. */
+  /** Returns the encoded header, including its checksum. */
   finish(): Uint8Array {
     const messages = this.#messages.finish();
     const writer = new ByteWriter(messages.length + PREFIX_BYTES + CHECKSUM_BYTES)
@@ -158,7 +156,7 @@ function encodeAttribute(name: string, array: NDArray, heap: GlobalHeap): Uint8A
   });
 }
 
-/** What an attribute holds, as it lies in the file. */
+/** An attribute's value in its on-disk encoding. */
 interface EncodedArray {
   readonly datatype: Uint8Array;
   readonly shape: readonly number[];

@@ -1,5 +1,5 @@
-// Durable publication: a file appears under its name whole and on the disk, or not at all.
-// It decides who wins when two publish the same name. What is inside the file is not its business.
+// Publishes files atomically and durably: a file appears under its final name complete and flushed, or not
+// at all. If two writers publish the same name, the first wins unless `replace` is set.
 
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
@@ -29,52 +29,53 @@ import { type PartHolder, writeWithHolder } from "./write-with-holder.js";
 export interface PublishOptions {
   /** Distinguishes the temporary files of attempts at one result, e.g. a run counter. Default 0. */
   readonly attempt?: number | string;
-  /** Replace a file of that name. Default false: the file that is there first stays. */
+  /** Whether to replace an existing file. Default false: the existing file is kept. */
   readonly replace?: boolean;
   /**
-   * Wait for the disk in this thread: several times cheaper for small files, where a thread has
+   * Whether to use synchronous I/O, which is several times cheaper for small files if the thread has
    * nothing else to do. Default false.
    */
   readonly blocking?: boolean;
   /**
-   * Default true. False: the file is on the disk, its name perhaps not yet, so that a loss of power
-   * may take it. For many files in one folder, with {@link syncFolder} after the last.
+   * Whether to fsync the folder. Defaults to `syncsFile`. If false, a power failure may lose the file's
+   * name. To publish many files in one folder, set this to false and call {@link syncFolder} after the
+   * last.
    */
   readonly syncsFolder?: boolean;
   /**
-   * Default true. False: a loss of power may leave a file with its name and without its content;
-   * the death of a process still leaves it whole or not at all.
+   * Whether to fsync the file. Default true. If false, a power failure may leave the name without its
+   * content, but a process crash still cannot leave a partial file.
    */
   readonly syncsFile?: boolean;
-  /** Default true. False: no checksum is made of what is written, and `crc32` is 0. */
+  /** Whether to compute a checksum. Default true. If false, `crc32` is 0. */
   readonly checksums?: boolean;
   /**
-   * What must succeed before the file gets its name. The file is written and flushed meanwhile, so that
-   * files with an order wait for the disk together. If this rejects, its error is thrown unchanged.
+   * A promise that must resolve before the file gets its name. The file is written and flushed meanwhile,
+   * so files that must appear in order can be flushed in parallel. A rejection is rethrown unchanged.
    */
   readonly after?: Promise<unknown> | undefined;
 }
 
-/** What is now at `path`. */
+/** Describes the file that is now at `path`. */
 export interface PublishedFile {
   readonly path: string;
   readonly bytes: number;
   /** CRC-32 of the whole file. */
   readonly crc32: number;
-  /** False when another file had the name already and was kept; the facts above are its. */
+  /** False if an existing file was kept. The other fields then describe that file. */
   readonly published: boolean;
 }
 
 /**
- * Writes a file so that its name never shows anything partial, even under kill -9: temporary file
- * in the same folder, fsync, hard link to the name (first finisher wins), fsync of the folder.
- * Where hard links are not permitted the file is renamed instead.
+ * Writes a file atomically, even under kill -9. It writes a temporary file in the same folder, fsyncs it,
+ * hard-links it to the final name (the first writer wins), and fsyncs the folder. If hard links are not
+ * permitted, the file is renamed instead.
  *
  * @param path - the final name; its folder must exist
  * @param root - the tree to write, see {@link file}
- * @param options - who wins, and what is flushed when
- * @returns size and checksum of the file now at `path`, and whether it is ours
- * @throws Hdf5Error `disk-full`, `write-failed` (nothing is left behind), or what encoding throws
+ * @param options - whether to replace an existing file, and what to flush
+ * @returns the size and checksum of the file now at `path`, and whether this call wrote it
+ * @throws Hdf5Error `disk-full`, `write-failed` (nothing is left behind), or an encoding error
  * @example
  * const tree = file({ members: { result_0: dataset([1, 2, 3]) } });
  * const { bytes, published } = await publishFile("out/f_0.h5", tree, { attempt: 1 });
@@ -88,11 +89,11 @@ export async function publishFile(
 }
 
 /**
- * Publishes bytes of any kind with the care of {@link publishFile}.
+ * Publishes arbitrary bytes with the same guarantees as {@link publishFile}.
  *
  * @param path - the final name; its folder must exist
- * @param parts - the content, piece after piece
- * @param options - as those of {@link publishFile}
+ * @param parts - the blocks of the content, in order
+ * @param options - as for {@link publishFile}
  * @throws Hdf5Error `disk-full`, `write-failed`
  * @example
  * await publishBytes("out/run.json", [Buffer.from("{}")], { replace: true });
@@ -158,27 +159,27 @@ async function writeAndClose(
     await closeAnyhow(handle);
     throw error;
   }
-  // Network file systems report a full quota at close: this one must not be swallowed.
+  // Network file systems report an exceeded quota on close, so errors here must propagate.
   await handle.close();
   return written;
 }
 
-// Durable publication of several files together: all are written, then flushed at once, then named.
-// A file that fails harms no other. Which files belong together is for others to say.
+// A batch writes several files, flushes them together, and then names them. If one file fails, the others
+// are unaffected.
 
 export interface PublishBatchOptions {
   /** Distinguishes the temporary files of attempts at one result. Default 0. */
   readonly attempt?: number | string;
   /**
-   * Default true: what {@link PublishBatch.publish} tells of survives a loss of power, with its
-   * name. False: only the death of processes.
+   * Whether to fsync, so that published files and their names survive a power failure. Default true. If
+   * false, they survive only process crashes.
    */
   readonly syncs?: boolean;
-  /** Default: as `syncs`. False: names are not flushed, for {@link syncFolder} after the last batch. */
+  /** Whether to fsync the folders. Defaults to `syncs`. If false, call {@link syncFolder} after the last batch. */
   readonly syncsFolders?: boolean;
 }
 
-/** Written under a temporary name. */
+/** A file that has been written under a temporary name. */
 interface Waiting {
   readonly path: string;
   readonly temporary: TemporaryFile<FlushedFile>;
@@ -189,9 +190,9 @@ const isOneBlock = (parts: readonly Part[]): parts is readonly [Uint8Array] =>
   parts.length === 1 && parts[0] instanceof Uint8Array && parts[0].length <= WRITE_CALL_MAX_BYTES;
 
 /**
- * Files that get their names together. Small files cost a fraction of what {@link publishFile}
- * takes for each, since a file system that is told to flush many at once does it in one go. A name
- * never shows anything partial, as there; until `publish` there is none.
+ * Publishes several files together. For small files this is much cheaper than {@link publishFile}, because
+ * the file system combines concurrent flushes. Each file appears atomically, and none appears before
+ * `publish`.
  *
  * @example
  * const batch = new PublishBatch();
@@ -217,34 +218,34 @@ export class PublishBatch {
     this.#syncsFolders = syncsFolders;
   }
 
-  /** Files that wait for their names. */
+  /** The number of unpublished files. */
   get size(): number {
     return this.#waiting.length;
   }
 
-  /** What they hold together. */
+  /** The total size of the unpublished files. */
   get bytes(): number {
     return this.#bytes;
   }
 
   /**
-   * Writes one more HDF5 file, under a temporary name.
+   * Writes an HDF5 file under a temporary name.
    *
-   * @param path - the name it is to get; its folder must exist
-   * @throws Hdf5Error as {@link publishFile} does: then it is not part of the batch
+   * @param path - the final name; its folder must exist
+   * @throws Hdf5Error as {@link publishFile} does, in which case the file is not added
    */
   add(path: string, root: GroupNode): Promise<void> {
     return this.addBytes(path, encodeParts(root));
   }
 
   /**
-   * The same for bytes of any kind.
+   * Like `add`, but for arbitrary bytes.
    *
-   * @param holder - another process, which writes the parts that it has
+   * @param holder - another process, which writes the parts that it holds
    * @throws Hdf5Error
    */
   async addBytes(path: string, parts: readonly Part[], holder?: PartHolder): Promise<void> {
-    // The holder of a failed attempt may still live, and must not find a later file by its name.
+    // Randomize the name, so that a surviving holder from a failed attempt cannot write into this file.
     const attempt = holder ? `${this.#attempt}-${randomBytes(4).toString("hex")}` : this.#attempt;
     try {
       const temporary = openTemporary(path, attempt, blockingCalls) as Waiting["temporary"];
@@ -266,15 +267,12 @@ export class PublishBatch {
     }
   }
 
-  /**
-   * Has `publish` flush the name of a file that somebody else published, who may not have got so
-   * far before dying.
-   */
+  /** Makes `publish` also fsync the folder of a file from another process, which may have died before doing so. */
   keepName(path: string): void {
     this.#folders.add(dirname(path));
   }
 
-  /** Removes the files that wait, so that they never get their names. */
+  /** Deletes the unpublished files. */
   async discard(): Promise<void> {
     this.#bytes = 0;
     for (const { temporary } of this.#waiting.splice(0)) {
@@ -284,9 +282,9 @@ export class PublishBatch {
   }
 
   /**
-   * Gives all files their names.
+   * Flushes all files and gives them their final names.
    *
-   * @returns what is at each path now, in the order of `add`; or why it could not be published
+   * @returns the file at each path, or the error that prevented publication, in the order of `add`
    */
   async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
     const waiting = this.#waiting;
@@ -319,7 +317,7 @@ export class PublishBatch {
     });
   }
 
-  /** @returns why some are not on the disk */
+  /** Flushes the files concurrently, and returns the error for each file that failed. */
   #flush(waiting: readonly Waiting[]): Promise<ReadonlyMap<Waiting, unknown>> {
     const failures = new Map<Waiting, unknown>();
     return new Promise((resolve) => {
@@ -331,7 +329,7 @@ export class PublishBatch {
           if (--left === 0) resolve(failures);
         };
         const { handle } = one.temporary;
-        // In this thread for one alone: handing it over would take longer.
+        // Flush a single file synchronously, which is faster than using the thread pool.
         if (waiting.length === 1) afterCall(handle.sync, done, done);
         else handle.syncBeside(done);
       }
@@ -343,7 +341,7 @@ export class PublishBatch {
     if (notFlushed !== undefined) {
       return closeAnyhow(temporary.handle).then(() => Promise.reject(notFlushed));
     }
-    // Network file systems report a full quota at close: this one must not be swallowed.
+    // Network file systems report an exceeded quota on close, so errors here must propagate.
     temporary.handle.close();
     return claimName({ temporary: temporary.path, path, replace: false }, blockingCalls);
   }
@@ -361,9 +359,9 @@ export class PublishBatch {
   }
 }
 
-/** A file system or a kernel setting that does not let us make hard links. */
+/** Error codes that mean the file system or a kernel setting forbids hard links. */
 const NO_HARD_LINKS = new Set(["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"]);
-/** A file system that does not know how to sync a folder, or a folder that is gone. */
+/** Error codes that mean the file system cannot sync folders, or the folder no longer exists. */
 const NO_FOLDER_SYNC = new Set(["ENOENT", "EINVAL", "EISDIR", "EPERM", "EBADF", "ENOTSUP"]);
 
 interface Claim {
@@ -382,10 +380,10 @@ function claimName(claim: Claim, calls: FileCalls): Maybe<boolean> {
   );
 }
 
-/** @param error - why there is no hard link */
+/** Handles the `error` of a failed hard link, falling back to a rename if links are not allowed. */
 async function claimWithoutLink({ temporary, path }: Claim, error: unknown, calls: FileCalls) {
-  // A network file system may answer a repeated request with an error though the first one
-  // succeeded: whoever has our file under the name has published it.
+  // A network file system may fail a retransmitted request although the original succeeded. If the name
+  // points to our inode, the link worked.
   const ours = await calls.stat(temporary);
   const there = await statIfThere(path, calls);
   if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
@@ -405,10 +403,9 @@ async function statIfThere(path: string, calls: FileCalls) {
 }
 
 /**
- * Makes sure that the names of the files in a folder are on the disk. Does nothing where the file
- * system does not know how.
+ * Flushes a folder's entries to disk. Does nothing if the file system does not support this.
  *
- * @param folder - its path
+ * @param folder - the folder's path
  * @example
  * const tree = file({ members: { result_0: dataset([1]) } });
  * await publishFile("out/f_0.h5", tree, { syncsFolder: false });
@@ -430,7 +427,7 @@ export async function syncFolder(
   }
 }
 
-/** Of a file that is there already. */
+/** Returns the size and checksum of an existing file. */
 async function describe(path: string): Promise<Written> {
   let bytes = 0;
   let sum = 0;
@@ -441,17 +438,17 @@ async function describe(path: string): Promise<Written> {
   return { bytes, crc32: sum };
 }
 
-/** A temporary file that cannot be deleted must not fail what has been published, nor hide another error. */
+/** Deletes a temporary file. Errors are ignored, so that they neither fail a publication nor hide another error. */
 function removeTemporary(path: string, calls: FileCalls): Maybe<void> {
   const ignore = () => {};
   return afterCall(() => calls.unlink(path), ignore, ignore);
 }
 
-/** What failed before is what matters. */
+/** Closes a file after a failure, without hiding the original error. */
 async function closeAnyhow(handle: OpenFile): Promise<void> {
   try {
     await handle.close();
   } catch {
-    // It is gone either way.
+    // The descriptor is released even if closing fails.
   }
 }

@@ -1,18 +1,17 @@
-// The elements of a dataset that inspect-file.ts has found: as an array in memory, or as a member of
-// another file, copied while that is written.
+// Reads a dataset found by inspect-file.ts into memory, or copies it into another file.
 import { type Dtype, isNumericDtype, itemBytes, type NDArray, numericInfo } from "./dtype.js";
 import { readInto } from "./file-range.js";
 import { type DatasetSummary, readTexts } from "./inspect-file.js";
 import { dataset, type Member, streamedDataset } from "./tree.js";
 
-/** Class of text of variable length, whose elements only refer to a heap. */
+/** The datatype class of variable-length strings, whose elements are heap references. */
 const VARIABLE_LENGTH = 9;
 
 /**
- * The array that elements stand for, as they lie in a file. Numbers are not copied.
+ * Interprets the stored bytes of a dataset as an array. Numeric data is not copied.
  *
- * @param bytes - they begin at a multiple of the size of one element
- * @param dtype - a type of numbers, or of text of one width
+ * @param bytes - must be aligned to the element size
+ * @param dtype - a numeric or fixed-width string type
  * @example
  * arrayOfBytes(new Uint8Array(16), "float64", [2]); // two zeros
  */
@@ -33,12 +32,12 @@ export function arrayOfBytes(bytes: Uint8Array, dtype: Dtype, shape: readonly nu
 }
 
 /**
- * Reads all elements of one dataset.
+ * Reads all elements of a dataset.
  *
- * @param path - the file that it is in
- * @param summary - which one, as {@link inspectFile} describes it
- * @returns undefined for one that was compressed or is virtual
- * @throws Hdf5Error `read-failed`; errors of the file system
+ * @param path - the file that contains the dataset
+ * @param summary - the dataset's description from {@link inspectFile}
+ * @returns undefined if the dataset is compressed or virtual
+ * @throws Hdf5Error `read-failed`; file system errors are passed on
  * @example
  * await publishFile("f_0.h5", file({ members: { result_0: dataset([1, 2]) } }));
  * const found = await inspectFile("f_0.h5");
@@ -57,11 +56,11 @@ export async function readDataset(
 }
 
 /**
- * A copy of one dataset, for another file.
+ * Returns a member that copies a dataset into another file.
  *
- * @param path - the file that it is in; it has to stay until the copy is written
- * @param summary - which one, as {@link inspectFile} describes it
- * @returns undefined for one that was compressed or is virtual
+ * @param path - the source file, which must exist until the copy is written
+ * @param summary - the dataset's description from {@link inspectFile}
+ * @returns undefined if the dataset is compressed or virtual
  * @example
  * await publishFile("f_0.h5", file({ members: { result_0: dataset([1, 2]) } }));
  * const found = await inspectFile("f_0.h5");

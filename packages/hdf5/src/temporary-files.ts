@@ -1,5 +1,4 @@
-// Names and life of the temporary files that results are written to before they get their name.
-// Must not know what is written to them; flushing and renaming is left to publish-file.ts.
+// Names and creates the temporary files that publish-file.ts writes before publishing them.
 
 import { hostname } from "node:os";
 import { basename } from "node:path";
@@ -15,10 +14,10 @@ export interface TemporaryFile<F extends OpenFile = OpenFile> {
 }
 
 /**
- * Whether a file name (without folder) is that of a temporary file of {@link publishFile}. One
- * that no process writes any more is left from a crash and may be deleted.
+ * Whether a name is that of a temporary file of {@link publishFile}. If no process is still writing such a
+ * file, it was left by a crash and may be deleted.
  *
- * @param name - base name of a file
+ * @param name - the base name of a file
  * @example
  * isTemporaryName(".f_0.h5.node7.4711.1.tmp"); // true
  */
@@ -26,7 +25,7 @@ export function isTemporaryName(name: string): boolean {
   return /^\..+\.[0-9]+\.[^.]+\.tmp$/.test(name);
 }
 
-/** Opens a file beside `finalPath` that nobody else has. */
+/** Exclusively creates a temporary file in the folder of `finalPath`. */
 export function openTemporary<F extends OpenFile>(
   finalPath: string,
   attempt: number | string,
@@ -45,8 +44,8 @@ export function openTemporary<F extends OpenFile>(
   const tryName = (i: number): Maybe<TemporaryFile<F>> => {
     const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
     const failed = (error: unknown) => {
-      // A file of this name is either stale, of a process that had our id, or being written by
-      // another thread of ours: it is never ours to touch.
+      // Never reuse an existing file. It may be stale, from a process with the same id, but another thread
+      // of this process may also be writing it.
       if (systemCodeOf(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
       return tryName(i + 1);
     };

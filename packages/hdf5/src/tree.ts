@@ -1,5 +1,4 @@
-// The declarative description of a file: plain nodes made by small constructors.
-// It knows what may be in a file, not how it is written.
+// The node types and constructors that describe the contents of an HDF5 file.
 import type { NDArray, TypedArray } from "./dtype.js";
 import type { FileRange } from "./file-range.js";
 import { type ArrayInput, asArray } from "./ndarray.js";
@@ -21,14 +20,14 @@ export type Member =
   | ExternalLinkNode
   | SoftLinkNode;
 
-/** What was encoded of a file beforehand; see `FileDraft`. */
+/** A partly encoded file; see `FileDraft`. */
 export interface Draft {
   add(group: FilledGroupNode): WrittenGroupNode;
 }
 
 export interface GroupNode {
   readonly type: "group";
-  /** For the root alone. */
+  /** Used only on the root group. */
   readonly draft?: Draft | undefined;
   readonly members: Members;
   readonly attributes: Attributes;
@@ -55,12 +54,12 @@ export interface RepeatedDatasetNode {
 
 export interface StreamedDatasetOptions {
   readonly shape: readonly number[];
-  /** numpy name of a type of numbers, or the datatype that {@link inspectFile} found. */
+  /** The numpy name of a numeric type, or a datatype returned by {@link inspectFile}. */
   readonly dtype: string | Uint8Array;
   /**
-   * Makes the elements in C order, little-endian, in pieces of any size; asked for once. A piece is
-   * written before the next is asked for, so all of them can be made in `buffer`. A piece may also
-   * be a range of another file, which the kernel copies if it can.
+   * Called once to produce the elements in C order, little-endian, in pieces of any size. Each piece is
+   * written before the next is requested, so all can reuse `buffer`. A piece may also be a range of another
+   * file, which the kernel copies if it can.
    */
   readonly blocks: (
     buffer: Uint8Array,
@@ -85,15 +84,15 @@ export interface FilledGroupNode {
   readonly values: readonly FilledValue[];
 }
 
-/** One that is in the draft of a file already. */
+/** A group that has already been encoded into a draft. */
 export interface WrittenGroupNode {
   readonly type: "written-group";
   readonly address: number;
 }
 
 /**
- * Numbers, which are float64 in a plain list; texts of one width, or one text of variable length; undefined:
- * as in the template.
+ * A value for a template: a typed array, a list of numbers (float64), a list of fixed-width strings, or one
+ * variable-length string. Undefined keeps the template's value.
  */
 export type FilledValue = TypedArray | readonly number[] | readonly string[] | string | undefined;
 
@@ -109,7 +108,7 @@ export interface SoftLinkNode {
 }
 
 export interface FileOptions extends GroupOptions {
-  /** Has the groups that were encoded beforehand; it is good for one file. */
+  /** The groups encoded in advance. A draft can be used for only one file. */
   readonly draft?: Draft | undefined;
 }
 
@@ -127,16 +126,16 @@ export interface DatasetOptions {
    * length and arrays above 1 GiB are always stored plain.
    */
   readonly gzip?: number;
-  /** Group equal bytes of neighbours before deflating. Default true; matters only with `gzip`. */
+  /** Whether to apply HDF5's shuffle filter before deflating. Default true. Ignored without `gzip`. */
   readonly shuffle?: boolean;
   /** The fill value recorded in the file, for readers that extend the dataset. */
   readonly fill?: number | bigint | boolean;
   /**
-   * Names of the dimensions, each of which is a dataset in the root with `isScale`: xarray and netCDF
-   * show them, as well as h5py's `dims`.
+   * The names of the dimensions, as shown by xarray, netCDF and h5py's `dims`. Each must name a dataset in
+   * the root that has `isScale`.
    */
   readonly dimensions?: readonly string[] | undefined;
-  /** It is the scale of a dimension, which other datasets name; for vectors in the root. */
+  /** Marks a vector in the root as a dimension scale, which other datasets can list in `dimensions`. */
   readonly isScale?: boolean;
   /**
    * Byte offset of these elements in a larger dataset into which they will be copied. A large array is
@@ -175,9 +174,9 @@ export interface VirtualSource {
 }
 
 /**
- * The root of a file.
+ * Creates the root group of a file.
  *
- * @param options - `members` and `attributes` of the root group; `draft` if it was begun before
+ * @param options - the root's `members` and `attributes`, and the `draft` if there is one
  * @example
  * const tree = file({ members: { result_0: dataset([1, 2, 3]) }, attributes: { host: "node7" } });
  */
@@ -199,14 +198,13 @@ export function group(options: GroupOptions = {}): GroupNode {
 }
 
 /**
- * A group like others of the same file, which is written in a tenth of the time that {@link group}
- * takes: the template is encoded once.
+ * Creates a group from a template. The template is encoded only once per file, so this is ten times faster
+ * to write than {@link group}.
  *
- * @param template - a group of small datasets that are not compressed, 32 at most; the same object for
- *   all that are alike
- * @param values - for each dataset and attribute, in the order of the tree but members before the
- *   attributes of their group: elements that take as many bytes, a text for a single one of variable
- *   length, or undefined for what is as in the template
+ * @param template - a group of at most 32 small, uncompressed datasets; pass the same object for all copies
+ * @param values - one for each dataset and attribute, in tree order with a group's members before its
+ *   attributes. Arrays must have the same byte size as in the template. Undefined keeps the template's
+ *   value.
  * @example
  * const template = group({ members: { x: dataset([0, 0]) }, attributes: { task: 0, host: "node7" } });
  * const members = { comp_0: filledGroup(template, [Float64Array.of(1, 2), Float64Array.of(3)]) };
@@ -239,11 +237,11 @@ export function dataset(value: ArrayInput | NDArray, options: DatasetOptions = {
 }
 
 /**
- * An array in which every number is the same: it takes no more room than one of them.
+ * Creates a dataset whose elements are all the same number, which is stored only once.
  *
  * @param value - a single number
- * @param shape - how many there are
- * @param options - as those of {@link dataset}
+ * @param shape - the shape of the dataset
+ * @param options - as for {@link dataset}
  * @example
  * repeatedDataset(0.5, [1000]);
  */

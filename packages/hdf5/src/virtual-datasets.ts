@@ -1,5 +1,5 @@
-// Virtual datasets: a table of (source file, dataset, selections) instead of elements.
-// Must not look at the source files: they may be written later, or elsewhere.
+// Encodes virtual datasets, which store a table of (source file, dataset, selections) instead of elements.
+// The source files are not checked, because they may be written later or elsewhere.
 
 import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDataspace, selectAll, selectBlock } from "./dataspace.js";
@@ -22,9 +22,9 @@ export function encodeVirtualDataset(node: VirtualDatasetNode, context: FileCont
   const dtype = parseDtype(node.dtype);
   checkShapes(node);
   for (const source of node.sources) checkSource(source, node);
-  // A piece without elements shows nothing, and HDF5 has no block selection of size zero.
+  // Drop empty sources, because HDF5 has no block selection of size zero.
   const sources = node.sources.filter(({ count }) => !count.includes(0));
-  // HDF5 1.10 cannot open an empty mapping; none at all is how libhdf5 spells it.
+  // HDF5 1.10 cannot open an empty mapping, so omit it, as libhdf5 does.
   const [mapping] = sources.length === 0 ? [] : context.heap.store([encodeMapping(sources)]);
   const layout = new ByteWriter().u8(4).u8(LAYOUT_VIRTUAL);
   layout.u64(mapping?.address ?? UNDEFINED).u32(mapping?.index ?? 0);
@@ -50,7 +50,7 @@ function fillOf(node: VirtualDatasetNode, dtype: Dtype): Uint8Array | undefined 
 function encodeMapping(sources: readonly VirtualSource[]): Uint8Array {
   const writer = new ByteWriter(128 * (sources.length + 1)).u8(0).u64(sources.length);
   for (const source of sources) {
-    // A "%" begins a printf-like block number in source names; doubled it is itself.
+    // Escape "%", which starts a printf-style block number in source names.
     writer.bytes(encodeText(relativeFile(source.file).replaceAll("%", "%%"))).u8(0);
     writer.bytes(encodeText(source.dataset.replaceAll("%", "%%"))).u8(0);
     const part = source.selection;

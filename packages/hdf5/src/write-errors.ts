@@ -1,10 +1,9 @@
-// What is thrown when a file cannot be written: what happened, to which file, and what to do about it.
-// What was tried is not known here.
+// Turns write failures into errors that name the file, the cause and a remedy.
 import { isOutOfSpace, systemCodeOf } from "@acme/runtime/files";
 import { Hdf5Error } from "./errors.js";
 
 /**
- * The error for a file that could not be written. What encoding threw stays as it is.
+ * Returns the error for a file that could not be written. An Hdf5Error is returned unchanged.
  *
  * @example
  * writeError("f.h5", 4096, { code: "ENOSPC" }).code; // "disk-full"

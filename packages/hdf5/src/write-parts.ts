@@ -1,5 +1,5 @@
-// The write loop: puts a list of byte blocks on the disk, checking every count, without copying.
-// It knows open files, nothing of HDF5 or of names.
+// Writes lists of byte blocks to open files without copying, handling short writes. Also provides the
+// blocking and asynchronous file operations used for publishing.
 import {
   closeSync,
   fdatasync,
@@ -32,9 +32,9 @@ export interface Written {
 }
 
 /**
- * Writes all parts at the end of what `handle` wrote before.
+ * Writes all parts at the handle's current position.
  *
- * @param checksums - false: `crc32` is 0, and ranges of other files need not pass through this process
+ * @param checksums - if false, `crc32` is 0 and the kernel may copy ranges of other files directly
  */
 export async function writeParts(
   handle: Pick<OpenFile, "writev" | "copyFrom">,
@@ -79,11 +79,11 @@ export async function writeParts(
   return { bytes, crc32: sum };
 }
 
-/** The same file, flushed while it is written: the system would keep gigabytes until the last `sync`. */
+/** Wraps a file so that it is flushed during writing. Otherwise the kernel buffers gigabytes until the final sync. */
 export function flushingAhead(handle: OpenFile): OpenFile {
   let unflushed = 0;
   let flushing: Promise<void> | undefined;
-  // The system reports a failed flush only once.
+  // Remember the failure, because the kernel reports a failed flush only once.
   let failure: { readonly error: unknown } | undefined;
   const flush = async () => {
     unflushed = 0;
@@ -132,7 +132,7 @@ async function writeBatch(
   }
 }
 
-/** What is left of `pieces` once their first `count` bytes are gone. */
+/** Returns `pieces` without their first `count` bytes. */
 function after(pieces: readonly Uint8Array[], count: number): Uint8Array[] {
   let skipped = 0;
   let first = 0;
@@ -163,14 +163,15 @@ function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
   if (batch.length > 0) yield batch;
 }
 
-// The calls that publication makes to the operating system, in two kinds: in the background, so that
-// the thread goes on, or in the thread, which waits but pays for no hand-over.
+// File operations come in two variants. Background calls use the thread pool and return promises. Blocking
+// calls return plain values and avoid the pool's overhead.
 
 export type Maybe<T> = T | Promise<T>;
 
 /**
- * Goes on with what a call gives or throws: at once after a blocking one. In a thread that has an
- * AsyncLocalStorage, node 20 runs hooks for each promise: a tenth of a map of small files.
+ * Passes a call's result to `next` or its error to `failed`, synchronously if the call is blocking.
+ * Promises are avoided because Node 20 runs hooks for each one when an AsyncLocalStorage is active, which
+ * takes a tenth of the time of a map that writes small files.
  */
 export function afterCall<T, R>(
   call: () => Maybe<T>,
@@ -186,13 +187,13 @@ export function afterCall<T, R>(
   return isLater(value) ? value.then(next, failed) : next(value);
 }
 
-/** Not by its class: libraries replace `Promise`, which async functions go on making. */
+/** Avoids `instanceof`: libraries may replace the global `Promise`, but async functions return the native kind. */
 const isLater = <T>(value: Maybe<T>): value is Promise<T> =>
   typeof (value as Partial<Promise<T>> | undefined)?.then === "function";
 
-/** What is identical for two names of one file. */
+/** Identifies a file independently of its name. */
 interface FileId {
-  /** Lustre's inode numbers are so large that neighbours are equal as doubles. */
+  /** A bigint, because Lustre's inode numbers are too large to be exact as doubles. */
   readonly ino: bigint;
   readonly dev: bigint;
 }
@@ -204,14 +205,14 @@ export interface OpenFile {
   close(): Maybe<void>;
 }
 
-/** Written in the thread, flushed beside it. */
+/** A file that is written synchronously and can be flushed in the background. */
 export interface FlushedFile extends OpenFile {
-  /** Writes what one call of the system can take. */
+  /** Writes a block that fits in one system call. */
   writeWhole(bytes: Uint8Array): Written;
-  /** Writes from a position on, and leaves the position of the file itself. */
+  /** Returns a writer that starts at `position` and does not move the file's own offset. */
   from(position: number): Pick<OpenFile, "writev">;
   size(): number;
-  /** Several at once wait for one and the same transaction of a journaling file system. */
+  /** Flushes in the background. On a journaling file system, concurrent flushes share one transaction. */
   syncBeside(done: (error: Error | null) => void): void;
   close(): void;
 }

@@ -1,12 +1,13 @@
-// Writes a file of which another process has some of the bytes: that one writes them, and this one
-// everything between them. Flushing and naming the file is left to publish-file.ts.
+// Writes a file together with another process (the holder) that has some of its bytes. The holder writes
+// its parts, and this process fills the gaps. publish-file.ts then flushes and names the file.
 import { crc32Combine } from "./crc32-combine.js";
 import type { Part } from "./file-body.js";
 import type { TemporaryFile } from "./temporary-files.js";
 import { type FlushedFile, type Written, writeParts } from "./write-parts.js";
 
 /**
- * Another process that has the bytes of some parts of a file. The memory of those parts only stands for them.
+ * Another process that has the bytes of some parts of a file. The local buffers of those parts are
+ * placeholders.
  *
  * @example
  * const part = new Uint8Array(3);
@@ -22,21 +23,21 @@ import { type FlushedFile, type Written, writeParts } from "./write-parts.js";
 export interface PartHolder {
   holds(part: ArrayBufferView): boolean;
   /**
-   * Gives the empty file its size, writes parts at their positions, and has closed it when it resolves.
-   * The size comes first because XFS reserves as much again for a file that grows after it was closed.
+   * Resizes the empty file, writes the parts at their positions, and closes it. The size is set first
+   * because XFS reserves twice the space for a file that grows after being closed.
    *
-   * @returns the CRC-32 of each; undefined if it cannot open or resize the file
+   * @returns the CRC-32 of each part, or undefined if the holder cannot open or resize the file
    */
   write(
     path: string,
     size: number,
     parts: readonly { readonly part: Uint8Array; readonly at: number }[],
   ): Promise<readonly number[] | undefined>;
-  /** Fills the memory of all its parts with their bytes. */
+  /** Copies the holder's bytes into the local placeholders. */
   fetch(): Promise<void>;
 }
 
-/** @param temporary - is empty */
+/** Writes the parts into a temporary file, which must be empty. */
 export async function writeWithHolder(
   { path, handle }: TemporaryFile<FlushedFile>,
   parts: readonly Part[],
@@ -50,7 +51,7 @@ export async function writeWithHolder(
   }
   if (held.length === 0) return writeParts(handle, parts);
   const sums = await holder.write(path, size, held);
-  // In a container with a writable overlay, the holder has written to a copy of the file.
+  // The size differs if the holder runs in a container with a writable overlay, and so wrote to a copy.
   if (sums === undefined || handle.size() !== size) {
     await holder.fetch();
     return writeParts(handle, parts);
