@@ -1,5 +1,4 @@
-// Finds the shortest way to type one of our commands that starts this installation: by its name, through
-// npx, or by its path. Looks at files, and is told everything about the process.
+// Finds the shortest command line that starts this installation of acme: by name, through npx, or by path.
 import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, delimiter, dirname, join } from "node:path";
 import { shellQuote } from "./text/format.js";
@@ -9,9 +8,9 @@ const packageOf = { acme: "acme", "acme-scheduler": "scheduler", "acme-worker": 
 
 export type CommandName = keyof typeof packageOf;
 
-/** What is known of the process that prints the command. */
+/** The environment of the process that prints the command. */
 export interface CommandPlace {
-  /** Any file of ours that it has loaded. */
+  /** The path of any acme file that the process has loaded. */
   readonly ownPath: string;
   /** The script that Node was started with. */
   readonly program: string | undefined;
@@ -21,7 +20,7 @@ export interface CommandPlace {
   readonly folder: string | undefined;
 }
 
-/** pip puts the wheel's commands into `bin` of this folder. */
+/** Returns the wheel's installation prefix, whose `bin` folder has the commands. Undefined outside a wheel. */
 export const wheelPrefixOf = (ownPath: string): string | undefined =>
   /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
 
@@ -32,7 +31,7 @@ export function commandFor(name: CommandName, place: CommandPlace): string {
   if (ofWheel) return onPath && realPathOf(onPath) === ofWheel ? name : shellQuote(ofWheel);
 
   const script = ownScript(name, place);
-  // If this copy cannot tell where its script is, that of any installation is better than none.
+  // If this installation's script cannot be located, accept the script of any installation.
   const isOurs = (command: string) => {
     const started = scriptOf(command);
     return script === undefined ? basename(started ?? "") === `${name}.js` : started === script;
@@ -49,7 +48,7 @@ export function commandFor(name: CommandName, place: CommandPlace): string {
   return `${isSameNode ? "node" : shellQuote(place.node)} ${shellQuote(script)}`;
 }
 
-/** npx and package scripts add `node_modules/.bin` to the PATH, but the user's shell does not have it. */
+/** Searches the PATH without `node_modules/.bin`, which npx and package scripts add but the user's shell lacks. */
 function findOnPath(name: string, searchPath: string): string | undefined {
   return searchPath
     .split(delimiter)
@@ -58,7 +57,10 @@ function findOnPath(name: string, searchPath: string): string | undefined {
     .find((path) => orElse(() => statSync(path).isFile(), false));
 }
 
-/** Our packages are in one folder, except with pnpm, which puts a package only beside its dependents. */
+/**
+ * Looks for the script in sibling packages. It also tries from the main script, because pnpm puts a package
+ * only beside its dependents.
+ */
 function ownScript(name: CommandName, { ownPath, program }: CommandPlace): string | undefined {
   const started = program && realPathOf(program);
   const anchors = [ownPath, ...(started && isOurScript(started) ? [started] : [])];
@@ -70,10 +72,10 @@ function ownScript(name: CommandName, { ownPath, program }: CommandPlace): strin
 
 const isOurScript = (path: string): boolean => /\/bin\/acme(?:-\w+)?\.js$/.test(path);
 
-/** A shim of pnpm has a few lines; a program of the same name may be large. */
+/** Larger files are not read: a pnpm shim is short, but an unrelated program of the same name may be large. */
 const shimBytes = 64 * 1024;
 
-/** The script that a command starts: npm links to it, and pnpm names it in a shell script. */
+/** Returns the script behind a command, which is a symlink with npm and a shell shim with pnpm. */
 function scriptOf(command: string): string | undefined {
   const file = realPathOf(command);
   if (file === undefined || isOurScript(file)) return file;

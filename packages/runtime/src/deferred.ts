@@ -1,5 +1,4 @@
-// A promise that is settled from outside, as `Promise.withResolvers` of later versions of Node gives.
-// Must not know what is waited for.
+// A substitute for `Promise.withResolvers`, which Node 20 lacks.
 
 export interface Deferred<T = void> {
   readonly promise: Promise<T>;
@@ -7,7 +6,7 @@ export interface Deferred<T = void> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Nobody need be waiting when it is rejected. */
+/** Creates a promise with its resolvers. Rejecting it never causes an unhandled rejection. */
 export function deferred<T = void>(): Deferred<T> {
   let settle!: Omit<Deferred<T>, "promise">;
   const promise = new Promise<T>((resolve, reject) => {

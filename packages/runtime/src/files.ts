@@ -30,7 +30,7 @@ import { constants as osConstants } from "node:os";
 import { dirname, join } from "node:path";
 import { getOrInsert, orElse } from "./values/objects.js";
 
-/** The `code` of an error. For a system error it is the name of its `errno`, also where Node does not know that. */
+/** Returns an error's `code`. For system errors that Node has no name for, looks up the name of the `errno`. */
 export function systemCodeOf(error: unknown): string | undefined {
   const { code, errno }: { code?: unknown; errno?: unknown } = Object(error);
   if (typeof code !== "string") return undefined;
@@ -39,7 +39,7 @@ export function systemCodeOf(error: unknown): string | undefined {
   return named?.[0] ?? code;
 }
 
-/** Whether an error means that a file does not exist. NFS says ESTALE of one that another host has deleted. */
+/** Whether an error means that a file does not exist. NFS reports ESTALE if another host has deleted it. */
 export function isGone(error: unknown): boolean {
   const code = systemCodeOf(error);
   return code === "ENOENT" || code === "ESTALE";
@@ -51,21 +51,21 @@ export function isOutOfSpace(error: unknown): boolean {
   return code === "ENOSPC" || code === "EDQUOT";
 }
 
-/** For `catch`: gives undefined for a file that does not exist, and throws any other error again. */
+/** A `catch` handler that ignores missing files and rethrows other errors. */
 export function unlessGone(error: unknown): undefined {
   if (!isGone(error)) throw error;
 }
 
 /** How a file system differs from a local disk. */
 interface FileSystem {
-  /** What makes the kernel drop the attributes that it has cached; undefined if they are always current. */
+  /** The operation that refreshes the kernel's cached attributes. Undefined if they are always current. */
   readonly refreshedBy?: "open" | "read";
   readonly hasHostInodes?: true;
 }
 
 const smb: FileSystem = { refreshedBy: "open", hasHostInodes: true };
 
-/** By the magic number that statfs(2) gives. Lustre, GPFS and Ceph keep their caches coherent. */
+/** File systems by their statfs(2) magic number. Lustre, GPFS and Ceph have coherent caches and need no entry. */
 const fileSystems: ReadonlyMap<number, FileSystem> = new Map([
   [0x6969, { refreshedBy: "open" }], // NFS
   [0x19830326, { refreshedBy: "open" }], // BeeGFS
@@ -109,12 +109,15 @@ export function statNow(path: string): Stats | undefined {
   return cached && isCached(path, cached) ? statByOpening(path, cached) : cached;
 }
 
-/** Opening a pipe or a device could block or have effects. */
+/** Whether attributes may be stale. Pipes and devices are excluded, as opening them can block or have effects. */
 const isCached = (path: string, stats: Stats): boolean =>
   (stats.isFile() || stats.isDirectory()) &&
   fileSystemOf(path, stats.dev).refreshedBy !== undefined;
 
-/** NFS forgets that a name was missing once it sees that the folder has changed. @returns whether that may help */
+/**
+ * Refreshes the parent folder, so that NFS drops cached lookups of missing names. Returns whether a retry
+ * may help.
+ */
 function refreshFolderOf(path: string): boolean {
   const folder = dirname(path);
   const found = folder === path ? undefined : statNow(folder);
@@ -127,7 +130,7 @@ function refreshFolderOf(path: string): boolean {
  */
 export function statOpened(file: number, path: string): Stats {
   const opened = fstatSync(file);
-  // Only where it is needed: elsewhere a read may recall the file from tape.
+  // Read only on file systems that need it, because elsewhere a read may recall the file from tape.
   if (!opened.isFile() || fileSystemOf(path, opened.dev).refreshedBy !== "read") return opened;
   orElse(() => readSync(file, Buffer.alloc(1), 0, 1, 0), 0);
   return fstatSync(file);
@@ -138,7 +141,7 @@ function statByOpening(path: string, cached: Stats): Stats | undefined {
   try {
     file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
-    // A program may be executable and not readable.
+    // Fall back to the cached attributes: a program, for example, may be executable but not readable.
     return isGone(error) ? undefined : cached;
   }
   try {
@@ -184,7 +187,7 @@ function readText(path: string): string {
   }
 }
 
-/** The attributes of a name itself, even if it is a link. Undefined if it is missing or cannot be reached. */
+/** Like `lstat`, but returns undefined if the path is missing or inaccessible. */
 export const entryAt = (path: string): Stats | undefined =>
   orElse(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
 
@@ -196,11 +199,11 @@ export function isSameFile(a: string, b: string): boolean {
   return first !== undefined && first.ino === second?.ino && first.dev === second.dev;
 }
 
-/** The names in a folder; none if it does not exist. */
+/** Lists the names in a folder. Empty if the folder does not exist. */
 export const namesIn = async (folder: string): Promise<string[]> =>
   (await readdir(folder).catch(unlessGone)) ?? [];
 
-/** The same as {@link namesIn}, synchronously. */
+/** The synchronous version of {@link namesIn}. */
 export function namesInSync(folder: string): string[] {
   try {
     return readdirSync(folder);
@@ -211,7 +214,7 @@ export function namesInSync(folder: string): string[] {
 
 export type FolderEntry = Pick<Dirent, "name" | "isFile" | "isDirectory" | "isSymbolicLink">;
 
-/** The names in a folder with their types; none if it does not exist. Others may delete entries meanwhile. */
+/** Lists a folder's entries with their types, tolerating concurrent deletions. Empty if the folder does not exist. */
 export function entriesIn(folder: string): FolderEntry[] {
   try {
     return readdirSync(folder, { withFileTypes: true });
@@ -225,11 +228,11 @@ export function entriesIn(folder: string): FolderEntry[] {
   });
 }
 
-/** Deletes a file that would mislead if it stayed. It need not exist. @throws errors of the file system */
+/** Deletes a file if it exists, and throws on failure. Use this where a leftover file would be misleading. */
 export const removeFile = (path: string): Promise<void> =>
   rm(path, { force: true }).catch(unlessGone);
 
-/** The same as {@link removeFile}, synchronously. */
+/** The synchronous version of {@link removeFile}. */
 export function removeFileSync(path: string): void {
   try {
     rmSync(path, { force: true });
@@ -254,7 +257,7 @@ export async function cleanUp(path: string): Promise<boolean> {
   }
 }
 
-/** The same as {@link cleanUp}, synchronously. */
+/** The synchronous version of {@link cleanUp}. */
 export function cleanUpSync(path: string): boolean {
   try {
     if (entryAt(path)?.isDirectory()) {
@@ -272,9 +275,9 @@ export const cleanUpIfEmpty = (folder: string): Promise<void> => rmdir(folder).c
 
 /** The clock by which a file system dates its files, as measured at one moment. */
 export interface FileClock {
-  /** The `dev` of its files on this host. */
+  /** The file system's device number on this host. */
   readonly device: number;
-  /** The time that a new file got. */
+  /** The modification time of a newly created file. */
   readonly fileMs: number;
   /** This host's time just before and after that file was created. */
   readonly beforeMs: number;
@@ -283,7 +286,7 @@ export interface FileClock {
 
 /** Reads the clock of a folder's file system by creating a temporary file. @throws errors of the file system */
 export function readFileClock(folder: string): FileClock {
-  // A new name, so that no link is followed.
+  // Use a fresh name, so that no existing symlink is followed.
   const probe = join(folder, `.probe.${process.pid}.${randomUUID()}.tmp`);
   const beforeMs = Date.now();
   try {

@@ -1,5 +1,6 @@
-// What all our processes need of Node and the operating system. Pure helpers are in `@acme/runtime/text`
-// and `@acme/runtime/values`, file operations in `@acme/runtime/files`, and the running task in `@acme/runtime/task`.
+// Node and operating system utilities shared by all acme processes. Pure helpers are in
+// `@acme/runtime/text` and `@acme/runtime/values`, file operations in `@acme/runtime/files`, and the
+// running task in `@acme/runtime/task`.
 export { type Deferred, deferred } from "./deferred.js";
 export { commandText, forgetTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
 export { copyInKernel } from "./kernel-copy.js";

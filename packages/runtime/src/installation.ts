@@ -1,5 +1,5 @@
-// How this copy of acme was installed, by npm or as part of the Python wheel, and what follows from it.
-// Only the path of this file tells, so every process knows it, whoever has started it.
+// Detects whether acme was installed by npm or in the Python wheel, to find its commands and interpreter.
+// Detection uses this file's path, so it works however the process was started.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -8,21 +8,21 @@ import { orElse } from "./values/index.js";
 
 const ownPath = fileURLToPath(import.meta.url);
 
-// Taken now, because `acme resume` changes to the directory of its run. A deleted directory has no path.
+// Read at load time, because `acme resume` changes directory. `cwd()` throws if the directory was deleted.
 let startFolder = orElse(() => process.cwd(), undefined);
 
 /** The folder in which the user started this process; undefined if its messages are read elsewhere. */
 export const typedFolder = (): string | undefined => startFolder;
 
-/** For a process that writes only to a log: its messages then give commands that work in any folder. */
+/** Makes messages suggest commands that work in any folder. Used by processes that write only to a log. */
 export function forgetTypedFolder(): void {
   startFolder = undefined;
 }
 
 /**
- * One of our commands as the user has to type it, for messages that name the next step.
+ * Returns an acme command as the user must type it, for use in messages.
  *
- * @param options - `anywhere`: it must also work outside the folder in which this process was started
+ * @param options - set `anywhere` if the command must also work outside this process's starting folder
  * @example
  * ```ts
  * commandText("acme"); // "acme" if that is on the PATH, "npx @acme/acme" in an npm project

@@ -1,5 +1,5 @@
-// Copies between files inside the kernel, which lets XFS, Btrfs and NFS 4.2 share blocks instead of
-// writing them again. Node offers that only for whole files. Knows nothing of what the files hold.
+// Copies ranges between files in the kernel, which lets XFS, Btrfs and NFS 4.2 share blocks instead of
+// rewriting them. Node supports this only for whole files.
 import { createRequire } from "node:module";
 
 type CopyFileRange = (
@@ -14,15 +14,15 @@ type CopyFileRange = (
   ]
 ) => void;
 
-/** Undefined: not needed so far; null: not to be had here. */
+/** Undefined until first use, and null if unavailable. */
 let copyFileRange: CopyFileRange | null | undefined;
 
 /**
- * Copies a range of one open file to the current position of another, and advances that.
+ * Copies a range of an open file to the current position of `target`, and advances that position.
  *
- * @returns how many bytes were copied, which may be fewer. It is 0 wherever the caller has to read and
- *   write them itself, which also tells the cause of an error: without Linux or the optional package
- *   `koffi`, between file systems, at the end of the source, and on a full disk.
+ * @returns the number of bytes copied, which may be fewer than requested. It is 0 without Linux or the
+ *   optional package `koffi`, across file systems, at the end of the source, and on a full disk. The caller
+ *   must then fall back to reading and writing, which also reveals any error.
  * @example
  * ```ts
  * const copied = await copyInKernel({ fd: source, at: 4096, length: 1e6 }, target);
@@ -35,8 +35,8 @@ export function copyInKernel(
   if (copyFileRange === undefined) copyFileRange = load();
   return new Promise((resolve) => {
     if (copyFileRange === null || copyFileRange === undefined) return resolve(0);
-    // The kernel reads and advances it in another thread, and koffi holds no reference to it. The callback
-    // does, so it cannot be garbage-collected before.
+    // The kernel updates `position` from another thread, and koffi holds no reference to it. The callback's
+    // reference protects it from garbage collection.
     const position = BigInt64Array.of(BigInt(at));
     copyFileRange(fd, position, target, null, length, 0, () => resolve(Number(position[0]) - at));
   });
@@ -49,10 +49,10 @@ function load(): CopyFileRange | null {
     const copy = koffi
       .load(null)
       .func("intptr_t copy_file_range(int, int64_t *, int, int64_t *, size_t, unsigned int)");
-    // In a thread of the pool, since it waits for the disk.
+    // Run in the thread pool, because the call blocks on disk I/O.
     return (...args) => copy.async(...args);
   } catch {
-    // The package is optional, and glibc has the function from 2.27 on.
+    // koffi is optional, and the function needs glibc 2.27 or later.
     return null;
   }
 }

@@ -1,5 +1,5 @@
-// A logger that comes into being with its first line: most processes never log one, and loading a
-// logging library takes a good part of their start. It must not know which library that is.
+// Loggers that load their logging library on the first message. Most processes never log, and loading the
+// library would take a large part of their startup time.
 import { writeSync } from "node:fs";
 import { stderr, terminalLines } from "./terminal-lines.js";
 
@@ -11,7 +11,7 @@ interface Log {
   (message: string): void;
 }
 
-/** What is logged with, by level. */
+/** A logger, with one method per level. */
 export type Logger = { readonly [level in Level]: Log };
 
 /** A structured log record, as plain data. */
@@ -26,7 +26,7 @@ export interface LogRecord {
   readonly [field: string]: unknown;
 }
 
-/** A logger whose lines are objects, for programs that have a log of their own. */
+/** Returns a logger that passes records to a callback, for programs with their own logging. */
 export function recordLogger(
   level: string,
   name: string,
@@ -44,7 +44,7 @@ export function recordLogger(
   });
 }
 
-/** As it would stand in a file: it may come from another process. */
+/** Converts fields to JSON data, so that records look the same whichever process they come from. */
 function plain(fields: unknown): object {
   const text = JSON.stringify(fields, (_, value: unknown) => {
     if (typeof value === "bigint") return String(value);
@@ -55,11 +55,11 @@ function plain(fields: unknown): object {
 }
 
 /**
- * A logger that is made when the first line of its level, or of a higher one, is logged.
+ * Returns a logger that is created when the first message at or above `level` is logged.
  *
- * @param level - lines below are dropped; "silent" drops all
- * @param make - makes the logger that writes; called until it succeeds. While it throws, lines go to
- *   standard error as plain text
+ * @param level - messages below this level are dropped; "silent" drops all
+ * @param make - creates the real logger. If it throws, the message goes to standard error as plain text,
+ *   and the next message tries again.
  * @example
  * ```ts
  * const logger = lazyLogger("warn", () => makeLogger("warn"));
@@ -91,18 +91,18 @@ export function lazyLogger(level: string, make: () => Logger): Logger {
 }
 
 /**
- * A library cannot be loaded while the process has too many files open. That is no reason to die, least
- * of all of what a stranger has caused.
+ * The fallback for when the library cannot be loaded, as when file descriptors run out. Outside connections
+ * can cause that, so it must not crash the process.
  */
 function writePlainly(at: Level, line: readonly unknown[]): void {
   try {
     writeSync(2, `acme ${at}: ${line.at(-1)}\n`);
   } catch {
-    // Nobody can be told.
+    // There is nowhere left to report the error.
   }
 }
 
-/** What writes the lines; pino is one. */
+/** A logging library with pino's interface. */
 type LineWriter = ((options: object, destination: object) => Logger) & {
   destination(place: object): Destination;
 };
@@ -112,7 +112,10 @@ interface Destination {
   on(event: "error", listener: () => void): unknown;
 }
 
-/** Lines that cannot be written are lost, as on a full disk: a destination would throw, and keep them all. */
+/**
+ * A destination that drops unwritable lines, as on a full disk. The library's own would throw and buffer
+ * them all.
+ */
 function jsonLines(writer: LineWriter): { write(line: string): void } {
   let destination: Destination | undefined;
   const forget = () => {
@@ -130,11 +133,11 @@ function jsonLines(writer: LineWriter): { write(line: string): void } {
 }
 
 /**
- * The log of a process. It goes to standard error, as JSON or at a terminal as text, since standard output
- * belongs to the user's program.
+ * Returns a process's logger. It writes JSON, or text on a terminal, to standard error, because standard
+ * output belongs to the user's program.
  *
- * @param load - loads the library that writes it, with the first line
- * @param onLog - takes the lines instead
+ * @param load - loads the logging library; called for the first message
+ * @param onLog - if given, receives the records instead of standard error
  */
 export function processLogger(
   name: string,

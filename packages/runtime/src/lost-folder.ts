@@ -1,11 +1,11 @@
-// Node starts no thread in a process whose working folder is deleted. A scheduler or worker that is
-// started again after weeks may find it so.
+// Recovers from a deleted working directory, in which Node cannot start threads. This can happen to a
+// scheduler or worker that restarts after weeks.
 import { standardError } from "./standard-error.js";
 
 /**
- * Goes to the root folder, with a warning, if the working folder is gone.
+ * Changes to the root directory, with a warning, if the working directory has been deleted.
  *
- * @param name - of this process, for the warning
+ * @param name - the process name to use in the warning
  * @example
  * ```ts
  * leaveLostFolder("acme-worker");

@@ -1,5 +1,4 @@
-// How much memory this process may use, for workers and the scheduler alike.
-// Knows nothing of how it is shared out.
+// Determines how much memory this process may use.
 
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
@@ -7,9 +6,9 @@ import { dirname, join, relative } from "node:path";
 import { orElse } from "./values/objects.js";
 
 /**
- * Bytes of memory: the machine's, or what a batch system or container allows if that is less.
+ * Returns the machine's memory in bytes, or the limit of a batch system or container if that is lower.
  *
- * @param root - below which `/proc` and the cgroups are
+ * @param root - the directory that contains `proc` and the cgroup mounts
  * @example
  * ```ts
  * const bytesPerWorker = machineMemoryBytes() / 4;
@@ -17,11 +16,11 @@ import { orElse } from "./values/objects.js";
  */
 export function machineMemoryBytes(root = "/"): number {
   const limits = [totalmem(), process.constrainedMemory() ?? 0, ...cgroupLimits(root)];
-  // "max" and a missing file are NaN and 0.
+  // Ignore NaN (from "max") and 0 (from a missing file).
   return Math.min(...limits.filter((bytes) => bytes > 0));
 }
 
-/** Node reads the process's own cgroup alone, but SLURM sets the limit of a job some levels above. */
+/** Yields the limits of this cgroup and its ancestors. Node reads only the first, but SLURM limits an ancestor. */
 function* cgroupLimits(root: string): Generator<number> {
   const groups = read(join(root, "proc/self/cgroup"));
   const v1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1];
@@ -30,7 +29,7 @@ function* cgroupLimits(root: string): Generator<number> {
   const files = v1 === undefined ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
   for (const mount of read(join(root, "proc/self/mountinfo")).split("\n")) {
     if (group === undefined || !type.test(mount)) continue;
-    // A container has only its own part of the tree.
+    // A container mounts only a subtree of the cgroup hierarchy.
     const [, , , part = "/", mountPoint = ""] = mount.split(" ");
     for (let path = relative(part, group); !path.startsWith(".."); path = dirname(path)) {
       for (const file of files) yield Number(read(join(root, mountPoint, path, file)));

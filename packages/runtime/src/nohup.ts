@@ -1,5 +1,5 @@
-// Whether this process is meant to outlive its terminal. Node resets an ignored SIGHUP before any
-// program runs, so only traces of `nohup` are left. Knows nothing of what is done on SIGHUP.
+// Detects whether the process was started by `nohup`. Node resets an ignored SIGHUP at startup, so this
+// relies on indirect evidence.
 import { fstatSync } from "node:fs";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
@@ -8,28 +8,31 @@ import { isatty } from "node:tty";
 let answer: boolean | undefined;
 
 /**
- * Whether `nohup` has started this process. Ask before anything listens for SIGHUP; the answer stays.
+ * Whether `nohup` started this process. Call this before adding any SIGHUP listener. The result is cached.
  *
- * @param options - with `guess`, the standard streams alone decide, which saves loading a native module
+ * @param options - with `guess`, only the standard streams are checked, which avoids loading a native
+ *   module
  * @example
  * ```ts
  * if (isUnderNohup()) process.on("SIGHUP", () => {});
  * ```
  */
 export function isUnderNohup({ guess = false } = {}): boolean {
-  // `nohup` leaves no output on a terminal; who reads from a pipe mostly goes with the terminal.
+  // `nohup` redirects output from a terminal. A pipe does not count, as its reader usually exits with the
+  // terminal.
   const writesToFile = () => !fstatSync(2).isFIFO() && !fstatSync(2).isSocket();
   answer ??= !isatty(1) && !isatty(2) && ((guess ? undefined : wasIgnored()) ?? writesToFile());
   return answer;
 }
 
-/** Place of `sa_flags` in a `struct sigaction` of x86-64 Linux, and `SA_RESTORER` in it. */
+/** The offset of `sa_flags` in `struct sigaction` on x86-64 Linux, and the `SA_RESTORER` flag. */
 const [flagsAt, restorer] = [136, 0x04000000];
 
 /**
- * Node resets only the signals that were ignored, and the C library marks every action that it has set.
+ * Whether SIGHUP was ignored at startup. Node resets only ignored signals, and libc marks every action that
+ * it sets with `SA_RESTORER`.
  *
- * @returns undefined where that cannot be told
+ * @returns undefined if this cannot be determined
  */
 function wasIgnored(): boolean | undefined {
   if (process.platform !== "linux" || process.arch !== "x64") return undefined;
@@ -42,7 +45,8 @@ function wasIgnored(): boolean | undefined {
       return (action.readInt32LE(flagsAt) & restorer) !== 0;
     };
     const { SIGHUP, SIGPIPE, SIGALRM } = constants.signals;
-    // Node always sets the first. The second shows a library that has listened for all signals.
+    // Sanity check: Node always sets SIGPIPE, and a set SIGALRM means that a library has handled all
+    // signals.
     return wasSet(SIGPIPE) && !wasSet(SIGALRM) ? wasSet(SIGHUP) : undefined;
   } catch {
     // The package is optional.

@@ -1,13 +1,13 @@
-// One listener per signal, however many things wait for it: signals of users are shared by
-// thousands of tasks and calls, and node warns of more than ten listeners.
+// Shares one listener per AbortSignal. Thousands of tasks may use the same signal, and Node warns about
+// more than ten listeners.
 import { getOrInsert } from "./values/objects.js";
 
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls back when the signal aborts, soon if it has already.
+ * Calls `callback` when the signal aborts, or in a microtask if it already has.
  *
- * @returns how to stop it
+ * @returns a function that removes the callback
  * @example
  * ```ts
  * const stopListening = onAbort(AbortSignal.timeout(10), () => console.log("too late"));

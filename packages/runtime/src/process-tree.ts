@@ -1,27 +1,27 @@
-// Real memory of a process and all its descendants, from /proc or `ps`. Typed arrays are outside V8's
-// heap limit, so only the operating system knows what a worker takes.
+// Measures the resident memory of a process and its descendants, using /proc or `ps`. V8's heap limit
+// excludes typed arrays, so only the operating system knows a worker's real usage.
 import { execFile } from "node:child_process";
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { promisify } from "node:util";
 import { processStat } from "./processes.js";
 
-/** Finding descendants takes many reads, so after the first few it is done once in so many measurements. */
+/** Finding descendants takes many reads, so after the first few measurements it is done only at this interval. */
 const measurementsPerSearch = 5;
-/** To find what is shared Linux looks at every page: while nothing grows, in this part of the time. */
+/** The fraction of time spent on exact measurements while memory is stable. They make Linux scan every page. */
 const exactShare = 0.05;
 
-/** The largest of the programs that a process started, such as one that runs a single task. */
+/** The descendant program that uses the most memory, such as a process running a single task. */
 export interface DescendantMemory {
   readonly pid: number;
-  /** Further processes of its program. They end together: a pool waits for ever for one that is killed. */
+  /** The program's other processes. They must be killed together, because a pool hangs if it loses a member. */
   readonly pool?: readonly number[];
-  /** Of all of them. */
+  /** The total memory of `pid` and `pool`. */
   readonly bytes: number;
 }
 
 interface TreeMemory {
   readonly treeBytes: number;
-  /** The part of it that the process itself has. */
+  /** The memory of the root process alone. */
   readonly ownBytes: number;
   readonly largest?: DescendantMemory | undefined;
 }
@@ -29,16 +29,16 @@ interface TreeMemory {
 interface Descendant {
   readonly pid: number;
   readonly executable: string;
-  /** Its own pid or, if it runs what its parent runs, the `program` of that. */
+  /** The parent's `program` if both run the same executable, and otherwise this process's pid. */
   readonly program: number;
 }
 
-/** Measures one process again and again. */
+/** Repeatedly measures a process and its descendants. */
 export class ProcessTree {
   readonly #pid: number;
   #descendants: Descendant[] = [];
   #measurements = 0;
-  /** By how much resident memory was too high when it was last looked into. */
+  /** How much the resident total overcounted shared pages at the last exact measurement. */
   #sharedBytes = 0;
   #sharedUntilMs = 0;
 
@@ -52,7 +52,7 @@ export class ProcessTree {
     return all.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
   }
 
-  /** @param exactAboveBytes - a sum below this may count pages several times */
+  /** @param exactAboveBytes - a total below this threshold may count shared pages several times */
   async measure(exactAboveBytes: number): Promise<TreeMemory> {
     if (process.platform !== "linux") return this.measureByPs();
     if (
@@ -69,18 +69,18 @@ export class ProcessTree {
     }
     const startMs = performance.now();
     const treeBytes = Math.max(0, resident.treeBytes - this.#sharedBytes);
-    // Not for good: a shared page that is written to becomes two, and resident memory stays the same.
+    // The correction expires, because copy-on-write increases real usage without changing resident sizes.
     if (treeBytes <= exactAboveBytes && startMs < this.#sharedUntilMs)
       return { treeBytes, ownBytes: resident.ownBytes };
     let exact = await this.#sum(proportionalBytes);
-    // A process that ends between two reads leaves its share to one that is counted after it.
+    // Measure again: if a process exits between two reads, its share of the pages is counted twice.
     if (exact.treeBytes > exactAboveBytes) exact = await this.#sum(proportionalBytes);
     this.#sharedBytes = resident.treeBytes - exact.treeBytes;
     this.#sharedUntilMs = startMs + (performance.now() - startMs) / exactShare;
     return exact;
   }
 
-  /** Without /proc, as on macOS. Starts a program, so it looks only now and then, and gives 0 between. */
+  /** The fallback without /proc, as on macOS. It spawns `ps`, so most calls skip the measurement and return 0. */
   async measureByPs(): Promise<TreeMemory> {
     if (this.#measurements++ % measurementsPerSearch > 0) return { treeBytes: 0, ownBytes: 0 };
     const listing = promisify(execFile)("ps", ["-A", "-o", "pid=", "-o", "ppid=", "-o", "rss="]);
@@ -112,7 +112,7 @@ export class ProcessTree {
     const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, own);
     const programs = new Map<number, { pid: number; pool: number[]; bytes: number }>();
     for (const { pid, program, bytes } of descendants) {
-      // It has ended since the search.
+      // The process has exited since the last search.
       if (bytes === 0) continue;
       const first = programs.get(program);
       if (first === undefined) programs.set(program, { pid, pool: [], bytes });
@@ -131,8 +131,9 @@ async function residentBytes(pid: number): Promise<number> {
 }
 
 /**
- * Each page divided among the processes that have it, as after a fork, and without mapped files, which
- * Linux drops when memory is short. Old kernels tell only the first, or neither.
+ * Returns the proportional set size, which divides shared pages among their processes. Mapped files are
+ * excluded, because Linux can evict them. On old kernels, this falls back to including them, or to the
+ * resident size.
  */
 async function proportionalBytes(pid: number): Promise<number> {
   const rollup = await readOrEmpty(`/proc/${pid}/smaps_rollup`);
@@ -145,7 +146,7 @@ function bytesIn(text: string, field: string): number | undefined {
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
 }
 
-/** Parents before their children. */
+/** Lists the descendants, with parents before their children. */
 async function descendantsOf(ancestor: number, parent?: Descendant): Promise<Descendant[]> {
   const families = (await childrenOf(ancestor)).map(async (pid) => {
     const executable = await readlink(`/proc/${pid}/exe`).catch(() => `unknown ${pid}`);
@@ -159,7 +160,7 @@ async function descendantsOf(ancestor: number, parent?: Descendant): Promise<Des
   return (await Promise.all(families)).flat();
 }
 
-/** A child belongs to the thread that started it, and tasks run in threads. */
+/** Checks every thread, because Linux lists a child under the thread that spawned it, and tasks run in threads. */
 async function childrenOf(pid: number): Promise<number[]> {
   const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
   const lists = await Promise.all(
@@ -168,5 +169,5 @@ async function childrenOf(pid: number): Promise<number[]> {
   return lists.flatMap((list) => list.split(" ").filter(Boolean).map(Number));
 }
 
-/** A process may end between two looks. */
+/** Ignores errors, because a process may exit at any time. */
 const readOrEmpty = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");

@@ -1,5 +1,5 @@
-// Other processes of this machine by their numbers: whether they are there, signals to their groups,
-// and what Linux tells in /proc/PID/stat, whose fields proc(5) describes.
+// Utilities for local processes: checking that they exist, signalling their groups, and reading
+// /proc/PID/stat (see proc(5)).
 
 import { readFileSync } from "node:fs";
 import { orElse } from "./values/objects.js";
@@ -12,7 +12,7 @@ interface ProcessStat {
   readonly hasTerminal: boolean;
   /** Clock ticks from the boot of the machine to the start of the process. */
   readonly startTicks: number;
-  /** With that of the children that it has waited for. */
+  /** CPU time, including that of reaped children. */
   readonly cpuMs: number;
 }
 
@@ -29,7 +29,7 @@ export function processStat(pid: number | string): ProcessStat | undefined {
       group: Number(fields[2]),
       hasTerminal: fields[4] !== "0",
       startTicks: Number(fields[19]),
-      // Linux shows programs a hundred ticks per second, whatever its own rate is.
+      // Linux always reports 100 ticks per second to programs, whatever its internal rate.
       cpuMs: fields.slice(11, 15).reduce((sum, ticks) => sum + 10 * Number(ticks), 0),
     };
   } catch {
@@ -37,7 +37,7 @@ export function processStat(pid: number | string): ProcessStat | undefined {
   }
 }
 
-/** Also true for a process of another user, which may not be signalled. */
+/** Whether a process exists, even if it belongs to another user and cannot be signalled. */
 export function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
@@ -46,7 +46,7 @@ export function processExists(pid: number): boolean {
   }
 }
 
-/** @returns false if nobody is left in the group; macOS answers EPERM for a group of zombies */
+/** Signals a process group. Returns false if it is empty, or has only zombies on macOS (which reports EPERM). */
 export function signalGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
   return orElse(() => pid !== undefined && process.kill(-pid, signal), false);
 }

@@ -1,10 +1,10 @@
-// Standard error for what we say in a program that is not ours. A full disk or a reader who has left
-// must not end its computation, and the program's own writes must go on failing as it expects.
+// Writes acme's messages to the standard error of a user's program. A full disk or a closed pipe must not
+// abort the computation, but the program's own writes must still fail normally.
 
 const ignore = (): void => {};
 
 /**
- * Writes as the console does: what cannot be written is lost without an error.
+ * Standard error with write errors ignored, like the console.
  *
  * @example
  * ```ts
@@ -23,7 +23,8 @@ export const standardError = {
   write(text: string): void {
     const stream = process.stderr;
     stream.write(text, (error) => {
-      // The event follows this call. Other listeners may be those of a pipe, which throw it again.
+      // The error event follows this callback. Existing listeners may come from `pipe()` and rethrow, so
+      // add our own.
       if (error && !stream.listeners("error").includes(ignore)) stream.once("error", ignore);
     });
   },

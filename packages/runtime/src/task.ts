@@ -1,54 +1,57 @@
-// The task and the call that the current code runs in. Both hang on the global object under registered
-// symbols, so that every copy and version of this package finds them: the keys must never change.
+// Provides the current task and map call. Both are stored on the global object under registered symbols, so
+// that every copy and version of this package finds them. The keys must never change.
 import { AsyncLocalStorage } from "node:async_hooks";
 
-/** Where a cluster is, and the credentials that let its own tasks in. */
+/** A cluster's address, and the credentials with which its tasks can connect. */
 export interface ClusterAccess {
   readonly address: string;
   readonly security?: { readonly [pem in "ca" | "cert" | "key"]?: string | undefined } | undefined;
 }
 
-/** A task as its executor shows it. Members of an MPI team lack the optional parts. */
+/** The interface that an executor provides to a running task. In an MPI team, the optional members are absent. */
 export interface RunningTask {
   readonly key: string;
   /** Empty if the worker has no address yet. */
   readonly workerAddress: string;
-  /** The share of one slot in the memory of the worker. */
+  /** The worker's memory per slot. */
   readonly slotBytes?: number;
-  /** The GPUs that are reserved for a task which has asked for some, as `CUDA_VISIBLE_DEVICES` names them. */
+  /** The GPUs reserved for the task, if it requested any, named as in `CUDA_VISIBLE_DEVICES`. */
   readonly gpus?: readonly string[] | undefined;
   /** Aborts when the task is cancelled; soon after, the executor is killed. */
   readonly signal: AbortSignal;
-  /** The same for code that never waits: true at once, in the middle of a loop. */
+  /** Whether the task is cancelled. Unlike `signal`, this updates even during a synchronous loop. */
   readonly isCancelled: boolean;
-  /** A task of a map says which call it is at, so that the dashboard can name one that hangs. */
+  /** Reports which call a map task is running, so that the dashboard can identify a call that hangs. */
   beginCall?(index: number): void;
-  /** It has written so many bytes of results to files, and needs them no longer. */
+  /** Reports that this many bytes of results have been written to files and are now garbage. */
   dropped?(bytes: number): void;
   /** The name of a signal to the whole job that may have cut the task's work short. */
   interruption?(): Promise<string | undefined> | string | undefined;
-  /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
+  /** Delays killing the executor by `ms` after cancellation, so that the task's programs can stop. */
   cleansUp?(ms: number): void;
   /**
-   * For a process that outlives the task: before the executor ends in good order, it calls `end` and
-   * waits up to `ms` for the returned function to be called.
+   * Registers a process that outlives the task. Before a clean shutdown, the executor calls `end` and waits
+   * up to `ms` for the process to exit.
    *
-   * @returns to be called when the process is gone, for whatever reason
+   * @returns a function to call when the process has exited, for any reason
    */
   beforeExecutorEnds?(end: () => unknown, ms: number): () => void;
-  /** Ends such processes in all executors of the worker, and waits for them. No other task may be using one. */
+  /**
+   * Stops the registered processes of all the worker's executors and waits for them. No other task may be
+   * using them.
+   */
   endKeptProcesses?(): Promise<void>;
-  /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
+  /** Frees the slot for other tasks while this task continues, for example to wait for them. */
   secede(): void;
   /**
-   * Says that something is open, such as a client. If it still is when a task that has seceded ends,
-   * the executor ends too instead of running other tasks.
+   * Registers an open resource, such as a client. If it is still open when a seceded task finishes, the
+   * executor exits instead of being reused.
    *
-   * @returns to be called once, when it is closed
+   * @returns a function to call once when the resource is closed
    */
   hold?(): () => void;
   cluster(): Promise<ClusterAccess>;
-  /** Ends this run, by throwing; the scheduler picks a worker anew. */
+  /** Aborts this run by throwing, so that the scheduler assigns the task again. */
   reschedule?(): never;
 }
 
@@ -56,21 +59,21 @@ const taskKey = Symbol.for("acme.task");
 const callKey = Symbol.for("acme.call");
 const shared = globalThis as { [taskKey]?: RunningTask; [callKey]?: AsyncLocalStorage<unknown> };
 
-/** Undefined outside of tasks. */
+/** Returns the current task, or undefined outside a task. */
 export const runningTask = (): RunningTask | undefined => shared[taskKey];
 
-/** For executors: `get` answers {@link runningTask} in this thread from now on. */
+/** Called by executors to install the getter behind {@link runningTask} in this thread. */
 export function provideRunningTask(get: () => RunningTask | undefined): void {
   Object.defineProperty(globalThis, taskKey, { get, configurable: true });
 }
 
-/** Holds the context of the call that runs, for each chain of promises. */
+/** Returns the async-local storage for the context of the current map call. */
 export function callStorage<Context>(): AsyncLocalStorage<Context> {
   shared[callKey] ??= new AsyncLocalStorage();
   return shared[callKey] as AsyncLocalStorage<Context>;
 }
 
-/** What a function has returned: a generator becomes a list, or a promise of one; other values stay. */
+/** Collects a generator into an array, or an async generator into a promise of one. Other values pass through. */
 export function collectGenerator(value: unknown, isCancelled = () => false): unknown {
   if (typeof value !== "object" || value === null) return value;
   const tag = Object.prototype.toString.call(value);

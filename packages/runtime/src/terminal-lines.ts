@@ -1,5 +1,4 @@
-// Log lines for a person at a terminal. What is logged is JSON, one object a line, for files and
-// machines; here such a line becomes text. It must not know who logs or why.
+// Converts JSON log lines to readable text for a terminal.
 import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 
@@ -21,8 +20,8 @@ interface LogLine {
 }
 
 /**
- * A destination for a JSON logger that prints text, or undefined where stderr is no terminal and
- * JSON is wanted.
+ * Returns a logger destination that prints text. Undefined if stderr is not a terminal, where JSON is
+ * preferred.
  *
  * @example
  * ```ts

@@ -1,11 +1,10 @@
-// A timer for times that users give. Node's own takes anything above 24.8 days for 1 ms.
-// What is waited for is not known here.
+// A timer for user-supplied durations. Node's timers treat any delay above 24.8 days as 1 ms.
 
 /** Longest time a Node timer can wait. */
 export const timerMsMax = 2 ** 31 - 1;
 
 /**
- * Calls back once, after any number of milliseconds; never after `Infinity`.
+ * Calls a function once after a delay of any length. With `Infinity`, it never fires.
  *
  * @example
  * ```ts
@@ -20,7 +19,7 @@ export class Timer {
     if (ms !== Number.POSITIVE_INFINITY) this.#wait(callback, ms);
   }
 
-  /** The process may end before. */
+  /** Lets the process exit before the timer fires. */
   unref(): this {
     this.#timeout?.unref();
     return this;

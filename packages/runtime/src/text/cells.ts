@@ -1,5 +1,4 @@
-// The cells of tables as people and spreadsheets get them.
-// Knows no file format.
+// Formats table cells for display and for spreadsheets.
 
 const formula = /^'*(?:[\t\r\n]|\s*[-+=@＝＋－＠])/;
 const number = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
@@ -7,13 +6,13 @@ const number = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
 export const isNumberText = (text: string): boolean => number.test(text);
 
 /**
- * With an apostrophe before what a spreadsheet would run as a formula. A text that looks like an escaped one
- * gets another, so that the apostrophe can be taken off again.
+ * Prefixes an apostrophe to text that a spreadsheet would run as a formula. Text that already looks escaped
+ * gets another apostrophe, so that the escaping is reversible.
  */
 export const withoutFormula = (text: string): string =>
   formula.test(text) && !isNumberText(text) ? `'${text}` : text;
 
-/** Whole numbers are exact, and others have six digits. */
+/** Formats integers exactly, and other numbers with six significant digits. */
 export function roundedText(value: number): string {
   if (Number.isSafeInteger(value) || !Number.isFinite(value)) return String(value);
   const rounded = Number(value.toPrecision(6));
@@ -22,5 +21,5 @@ export function roundedText(value: number): string {
     : String(rounded);
 }
 
-/** An input in a sentence, where a missing value and an empty text have to be seen. */
+/** Formats an input for use in a sentence, keeping missing values and empty strings visible. */
 export const inputText = (cell: unknown): string => (cell === "" ? '""' : String(cell));

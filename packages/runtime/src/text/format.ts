@@ -1,18 +1,20 @@
-// Sizes, counts and text of users, as they appear in messages, scripts and the dashboard.
-// Must not know what they are about.
+// Formats sizes, counts, times and user-supplied text for messages, scripts and the dashboard.
 
-/** At most so many characters and a mark. The middle is left out, since paths differ at their ends. */
+/**
+ * Shortens text to `chars` characters plus an ellipsis. The middle is removed, because paths differ at
+ * their ends.
+ */
 export function shortenMiddle(text: string, chars: number): string {
   if (text.length <= chars) return text;
   const head = Math.floor(chars / 3);
   return `${text.slice(0, head)}…${text.slice(head - chars)}`;
 }
 
-/** `1 call`, `2 calls`. */
+/** Formats a count with its noun: `1 call`, `2 calls`. */
 export const counted = (count: number, what: string): string =>
   `${count} ${what}${count === 1 ? "" : "s"}`;
 
-/** One word of a POSIX shell, whatever is in it. */
+/** Quotes text as a single POSIX shell word. */
 export const shellQuote = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
@@ -37,18 +39,18 @@ export function formatBytes(bytes: number, style: "dask" | "short" = "dask"): st
   return `${isShort ? Math.round(bytes) : bytes} B`;
 }
 
-/** At most so many characters and a mark. */
+/** Truncates text to `chars` characters plus an ellipsis. */
 export const shortenEnd = (text: string, chars: number): string =>
   text.length > chars ? `${text.slice(0, chars)}…` : text;
 
-/** `01:46`, and `1:02:03` from an hour on. */
+/** Formats a duration as `01:46`, or as `1:02:03` if it is at least an hour. */
 export function formatClock(wholeSeconds: number): string {
   const pad = (part: number) => String(part).padStart(2, "0");
   const minutes = `${pad(Math.floor(wholeSeconds / 60) % 60)}:${pad(wholeSeconds % 60)}`;
   return wholeSeconds < 3_600 ? minutes : `${Math.floor(wholeSeconds / 3_600)}:${minutes}`;
 }
 
-/** Always with hours, as `0:01:00`: batch systems disagree on what `01:00` means. */
+/** Formats a wall time, always with hours (`0:01:00`), because batch systems disagree on what `01:00` means. */
 export const formatWalltime = (seconds: number): string =>
   formatClock(Math.round(seconds)).replace(/^\d\d:\d\d$/, "0:$&");
 
@@ -56,6 +58,6 @@ export const formatWalltime = (seconds: number): string =>
 export const barText = (share: number, width: number, empty = " "): string =>
   "#".repeat(Math.floor(width * share)).padEnd(width, empty);
 
-/** In the decimal units in which people ask for memory. */
+/** Formats a size in MB or GB, the decimal units in which users request memory. */
 export const sizeText = (bytes: number): string =>
   bytes < 1e9 ? `${Math.round(bytes / 1e6)} MB` : `${Number((bytes / 1e9).toFixed(1))} GB`;

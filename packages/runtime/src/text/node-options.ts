@@ -1,13 +1,13 @@
-// Recognises tsx among the options of node: whoever runs a program's code has to load it as the program
-// did, and all others save a third of a second without it. Looks at no process.
+// Detects tsx in Node's options. Threads and processes that run user code must load tsx if the program did.
+// All others start a third of a second faster without it.
 
 const preload = /^--(?:import|require)(?:=|$)|^-r$/;
-/** `tsx`, `tsx/esm`, or the files by which the command `tsx` names itself. */
+/** Matches `tsx`, `tsx/esm`, and the files that the `tsx` command preloads. */
 const ofTsx = /^tsx(?:\/(?:esm|cjs))?$|[\\/]tsx[\\/]dist[\\/](?:preflight\.cjs|loader\.mjs)$/;
 
 /**
- * What these options of node say of tsx. Only `"alone"` can be left out for a thread: a second preload
- * may be TypeScript, and a thread that is given its options refuses those of V8.
+ * Reports whether Node options load tsx. A thread can omit tsx only if it is `"alone"`: another preload may
+ * be TypeScript, and a thread rejects V8 flags in explicitly passed options.
  *
  * @example
  * ```ts

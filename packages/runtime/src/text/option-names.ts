@@ -1,16 +1,15 @@
-// Finds options that nobody knows: a misspelt one would be ignored without a word, and the work be done in
-// another way than was wanted. Says what was probably meant, and what there is.
+// Detects unknown options, so that a typo is not silently ignored, and suggests the intended name.
 
 /** An option that does not exist. */
 export interface UnknownOption {
   readonly name: string;
-  /** For people: what was probably meant, and the names that are known. */
+  /** A message with the likely intended name and the valid names. */
   readonly why: string;
 }
 
 /**
- * The first option that is not among those known; undefined if there is none. Something else than an
- * object of options is told as an option of the name `options`. Cheap enough for every call.
+ * Returns the first unknown option, or undefined if all are known. An argument that is not an options
+ * object is reported under the name `options`. Cheap enough to run on every call.
  *
  * @example
  * ```ts
@@ -34,7 +33,7 @@ export function unknownOption(
   return { name, why: `there is no such option${guess}; there are ${known.join(", ")}` };
 }
 
-/** An object as literals make them, also of another realm. */
+/** Whether a value is a plain object, possibly from another realm. */
 function isPlain(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
@@ -47,7 +46,7 @@ function kindOf(value: unknown): string {
   return `an object of ${kind?.name || "a class"}`;
 }
 
-/** One of three letters may be wrong: more would be another word. */
+/** Returns the closest known name, if at most a third of the letters differ. */
 function nearest(name: string, known: readonly string[]): string | undefined {
   const wanted = plain(name);
   const found = known
@@ -56,10 +55,10 @@ function nearest(name: string, known: readonly string[]): string | undefined {
   return found !== undefined && found.distance <= wanted.length / 3 ? found.each : undefined;
 }
 
-/** `mem_per_worker` and `memPerWorker` are the same. */
+/** Normalises a name, so that `mem_per_worker` equals `memPerWorker`. */
 const plain = (name: string): string => name.replaceAll(/[_-]/g, "").toLowerCase();
 
-/** How many letters must be added, left out or changed to make one word of the other. */
+/** Returns the Levenshtein distance between two words. */
 function distanceOf(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (const [i, letter] of [...a].entries()) {

@@ -1,10 +1,11 @@
-// Messages that name options. A program, the command `acme map` and Python spell those differently, and code
-// on a worker does not know which of them has started the map: so a message is a function of the spelling.
+// Supports messages that mention options. The JavaScript API, `acme map` and Python spell options
+// differently, and a worker does not know which of them started the map, so such a message is a function of
+// the spelling.
 
-/** Whom a message is for; default: the author of a program. */
+/** The interface that the message's reader uses. The default is `"program"`, the JavaScript API. */
 export type Reader = "program" | "shell" | "python" | undefined;
 
-/** Spells an option for one reader. `flag` and `python` are for what the tables below do not have. */
+/** Spells an option for one reader. Pass `flag` and `python` for options missing from the tables below. */
 export type Spelling = (option: string, flag?: string, python?: string) => string;
 
 /**
@@ -51,7 +52,7 @@ const flags: Readonly<Record<string, string>> = {
   walltime: "--walltime",
 };
 
-/** Where Python's keyword is not the flag with underscores. */
+/** Python keywords that are not simply the flag with underscores. */
 const keywords: Readonly<Record<string, string>> = {
   "--accept-new-code": "accept_new_code=True",
   "--allocation": "allocation=True",

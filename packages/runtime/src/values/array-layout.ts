@@ -1,9 +1,9 @@
-// Where the elements of an array of several dimensions lie in memory, in NumPy's terms.
-// Strides count elements, not bytes.
+// Helpers for the memory layout of multidimensional arrays, in NumPy's terms. Strides count elements, not
+// bytes.
 
 type Shape = readonly number[];
 
-/** `"C"`: the last index varies fastest; `"F"`: the first. */
+/** The last index varies fastest in `"C"` order, and the first in `"F"` order. */
 type Order = "C" | "F";
 
 interface Layout {
@@ -42,7 +42,7 @@ export function copyInCOrder(bytes: Uint8Array, itemBytes: number, layout: Layou
     const step = strides[axis]! * itemBytes;
     for (let i = 0; i < shape[axis]!; i++) copyAxis(axis + 1, start + i * step);
   };
-  // Without elements, the other axes may be of any length.
+  // Skip empty arrays, whose other axes may be arbitrarily long.
   if (copy.length > 0) copyAxis(0, 0);
   return copy;
 }

@@ -1,10 +1,9 @@
-// The order of the cells of a table's column, which the terminal and the report share.
-// Knows no columns or rows.
+// The sort order of table cells, shared by the terminal output and the report.
 
 const decimal = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;
 const nonFinite = /^\s*(?:([-+]?)inf(?:inity)?|(nan))\s*$/i;
 
-/** The number that a cell stands for, also as text: a program's inputs and outputs are texts. */
+/** Returns a cell's numeric value. Strings are parsed, because the inputs and outputs of commands are text. */
 export function numberIn(cell: unknown): number | undefined {
   if (typeof cell === "number") return cell;
   if (typeof cell === "bigint" || cell instanceof Number) return Number(cell);
@@ -21,7 +20,7 @@ export type SortKey = number | bigint | string | null;
 export function sortKeyOf(cell: unknown): SortKey {
   if (cell === null || cell === undefined) return null;
   if (typeof cell === "bigint") return cell;
-  // A double would make neighbours equal.
+  // Integers this long would lose precision as doubles.
   if (typeof cell === "string" && /^-?\d{16,}$/.test(cell)) return BigInt(cell);
   const number = numberIn(cell);
   if (number !== undefined) return Number.isNaN(number) ? null : number;
@@ -37,7 +36,7 @@ export function compareKeys(a: SortKey, b: SortKey, descends = false): number {
   if (a === null || b === null || rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
   const sign = descends ? -1 : 1;
   if (typeof a !== "string" && typeof b !== "string") return sign * (Number(a > b) - Number(a < b));
-  // Making one takes milliseconds, which most processes need not spend.
+  // Created lazily, because that takes milliseconds and most processes never need it.
   collator ??= new Intl.Collator("en", { numeric: true });
   return sign * collator.compare(String(a), String(b));
 }

@@ -1,21 +1,20 @@
-// Small helpers for lists and objects that Node 20 lacks.
-// Must not know what is in them.
+// Small helpers for arrays, maps and objects that Node 20 lacks.
 
-/** As `Map.groupBy` of later versions of Node. */
+/** A substitute for `Map.groupBy`. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
   const groups = new Map<K, [T, ...T[]]>();
   for (const item of items) addTo(groups, keyOf(item), item);
   return groups;
 }
 
-/** Appends to the list under a key, which is made with its first item. */
+/** Appends an item to the list under a key, creating the list if necessary. */
 export function addTo<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
   const list = lists.get(key);
   if (list === undefined) lists.set(key, [item]);
   else list.push(item);
 }
 
-/** As `getOrInsertComputed` of later versions of Node, for any kind of map. */
+/** A substitute for `getOrInsertComputed` that works with any kind of map. */
 export function getOrInsert<K, V>(
   map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
   key: K,
@@ -31,15 +30,15 @@ export function getOrInsert<K, V>(
 export const totalBytes = (blocks: readonly Uint8Array[]): number =>
   blocks.reduce((sum, block) => sum + block.byteLength, 0);
 
-/** Bytes that share their memory with no others, and so keep nothing else alive. */
+/** Copies the bytes if they are a view of a larger buffer, so that they do not keep that buffer alive. */
 export const ownedBytes = (frame: Uint8Array): Uint8Array =>
   frame.byteLength === frame.buffer.byteLength ? frame : frame.slice();
 
-/** Anything that can have properties. */
+/** Whether a value is an object or a function. */
 export const isReference = (value: unknown): value is object =>
   typeof value === "object" ? value !== null : typeof value === "function";
 
-/** A copy without the fields that are undefined, which would hide others when it is spread. */
+/** Returns a copy without undefined fields, which would override other fields when spread. */
 export function definedOnly<T extends object>(fields: T): Partial<T> {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(entries) as Partial<T>;
@@ -55,7 +54,7 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
 export const isList = (value: unknown): value is ArrayLike<unknown> & object =>
   Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView));
 
-/** What `attempt` returns, or `fallback` if it throws: for failures whose cause makes no difference. */
+/** Returns the result of `attempt`, or `fallback` if it throws. Use this only if the cause does not matter. */
 export function orElse<T, F>(attempt: () => T, fallback: F): T | F {
   try {
     return attempt();

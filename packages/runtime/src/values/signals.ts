@@ -1,5 +1,4 @@
-// Signals that several processes of a batch job must agree on.
-// Only their names: installing handlers is up to each program.
+// The names of signals that the processes of a batch job must agree on.
 
 /**
  * The signal that SLURM is asked to send shortly before a job's time limit. No batch system cancels jobs with it,

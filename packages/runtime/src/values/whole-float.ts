@@ -1,14 +1,14 @@
-// JavaScript has one type of number, and a whole one reaches Python as an `int`. A float such as `1.0`
-// is therefore kept in a `Number` object, which the codec, snapshots and `JSON.stringify` all understand.
+// JavaScript has one number type, and whole numbers reach Python as `int`. A float such as `1.0` is
+// therefore boxed in a `Number` object, which the codec, snapshots and `JSON.stringify` all understand.
 import { isPlainObject } from "./objects.js";
 
-/** A whole number that Python is to get as a `float`. */
+/** A whole number that Python should receive as a `float`. */
 // biome-ignore lint/complexity/noBannedTypes: the object is meant, not the primitive
 export type WholeFloat = Number;
 
 export const isWholeFloat = (value: unknown): value is WholeFloat => value instanceof Number;
 
-/** The number in a form that Python gets as a `float`; fractions, NaN and infinity need none. */
+/** Boxes a whole number, so that Python receives a `float`. Other numbers are returned unchanged. */
 export const asFloat = (value: number): number | WholeFloat =>
   Number.isInteger(value) ? Object(value) : value;
 
@@ -21,10 +21,10 @@ export function withPlainNumbers(value: unknown): unknown {
   return Object.fromEntries(fields);
 }
 
-/** Python prints floats from this size on with an exponent. */
+/** Python prints floats of at least this size with an exponent. */
 const exponentFrom = 1e16;
 
-/** As Python prints it: `1.0`, `-0.0`, `1e+16`. */
+/** Formats a float as Python does: `1.0`, `-0.0`, `1e+16`. */
 export function floatText(float: WholeFloat): string {
   const value = float.valueOf();
   if (!Number.isInteger(value)) return String(value);
