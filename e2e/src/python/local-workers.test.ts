@@ -89,7 +89,7 @@ it("a Python client is told that its JavaScript tasks have no worker", async (co
   await using site = await pythonSite(context);
   await site.startWorkers(1, { nanny: false });
   expect(await site.run(waits)).toMatch(
-    /waits for a JavaScript worker, and no worker here is one.* pending$/,
+    /waits for a JavaScript worker, but none is connected.* pending$/,
   );
 });
 

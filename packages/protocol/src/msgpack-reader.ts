@@ -282,7 +282,7 @@ class Reader {
 
   #broken(reason: string, cause?: unknown): WireFormatError {
     const offset = Math.min(this.#at, this.#bytes.length);
-    return new WireFormatError(`not msgpack of dask: ${reason} (at byte ${offset})`, {
+    return new WireFormatError(`invalid Dask msgpack: ${reason} (at byte ${offset})`, {
       offset,
       cause,
     });

@@ -188,7 +188,7 @@ function dtypeOf(data: NumpyData): string {
 function lengths(value: unknown, field: string): number[] {
   const fits = (item: unknown) => Number.isSafeInteger(item) && (item as number) >= 0;
   if (Array.isArray(value) && value.every(fits)) return value;
-  throw new WireFormatError(`\`${field}\` of an array is no list of lengths`);
+  throw new WireFormatError(`\`${field}\` of an array is not a list of lengths`);
 }
 
 function fromHex(hex: string): Uint8Array {

@@ -245,7 +245,7 @@ function decompress(
   inflate: Inflate | undefined,
 ): readonly Uint8Array[] {
   const names = header.get("compression") ?? [];
-  if (!Array.isArray(names)) throw new WireFormatError("`compression` of a payload is no list");
+  if (!Array.isArray(names)) throw new WireFormatError("payload `compression` is not a list");
   if (!names.some((name) => name !== null)) return frames;
   return frames.map((frame, i) => {
     const name: unknown = names[i] ?? null;
@@ -333,7 +333,7 @@ function isCollection(name: unknown): name is CollectionPart["collection"] {
 function integers(value: unknown, field: string): number[] {
   const fits = (item: unknown) => Number.isSafeInteger(item) && (item as number) >= 0;
   if (Array.isArray(value) && value.every(fits)) return value;
-  throw new WireFormatError(`\`${field}\` of a payload is no list of counts`);
+  throw new WireFormatError(`\`${field}\` of a payload is not a list of counts`);
 }
 
 /** The serializer for errors raised by a scheduler, worker or server. Their fields are in the header. */

@@ -105,7 +105,7 @@ function tellOfMove(asked: readonly string[], addresses: readonly string[]): voi
   for (const [at, address] of asked.entries()) {
     const [wanted, given] = [portOf(address), portOf(addresses[at])];
     if (wanted === "0" || wanted === given) continue;
-    warn(`port ${wanted} is taken, so this scheduler has port ${given}; --port asks for another`);
+    warn(`port ${wanted} is taken, so this scheduler has port ${given}; use --port to choose`);
   }
 }
 

@@ -27,7 +27,7 @@ it("limits the size of metadata, but still allows changing existing entries", ()
 it("round-trips dictionaries with any Python key, and rejects other keys", () => {
   const { state } = newTurn();
   const odd = new Map([["a", new Map([[new Map(), 1]])]]);
-  expect(setMetadata(state, ["job"], odd)).toContain("no such dictionary");
+  expect(setMetadata(state, ["job"], odd)).toContain("cannot store this dictionary");
   const given = new Map<unknown, unknown>([
     [null, 1],
     [[1, null, "b"], new WholeFloat(2)],

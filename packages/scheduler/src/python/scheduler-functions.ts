@@ -133,7 +133,7 @@ export class SchedulerFunctions implements PythonFunctions {
         const found = await running.ready;
         const { expected = found } = candidate;
         if (found.dask === expected.dask && found.python === expected.python) return running;
-        problems.push(`${candidate.executable} is another Python here than on the worker`);
+        problems.push(`${candidate.executable} differs from the worker's Python version`);
         running.stop();
       } catch (error) {
         if (!isAcmeError(error)) throw error;

@@ -86,7 +86,7 @@ class UnknownWorkerError extends AcmeError {
   constructor(name: string) {
     super(
       `no worker is registered as ${JSON.stringify(name)}: ` +
-        "it has left, or has another address; client.nthreads() lists those that are there",
+        "it has left, or has another address; client.nthreads() lists the connected workers",
     );
   }
 }

@@ -73,7 +73,7 @@ function listenAt(place: HttpAddress, options: DoorOptions): Promise<HttpServer>
       (made) => made.welcome(socket),
       (error) => {
         socket.destroy();
-        options.onWarning(`Nobody answers HTTP requests: ${String(error)}`);
+        options.onWarning(`The HTTP server could not be loaded: ${String(error)}`);
       },
     );
   });

@@ -74,10 +74,10 @@ function internTemplate(
   if (known !== undefined) return { template: known, dependencies: one.dependencies };
   check(
     one.body !== null,
-    `nobody holds the template ${one.name} any more: it is to be sent again`,
+    `the template ${one.name} is no longer stored: it must be sent again`,
   );
   const template = new Template(one.id, one.name, one.body);
-  check(!template.isPickle || one.body.frames.length >= 2, "a template for Python lacks parts");
+  check(!template.isPickle || one.body.frames.length >= 2, "a Python template lacks frames");
   return { template, dependencies: one.dependencies };
 }
 
@@ -138,9 +138,9 @@ function buffersOf(graph: NativeGraph, slab: number): Map<number, Uint8Array[]> 
 function checkOffsets(offsets: Uint32Array, length: number, end: number): void {
   check(offsets.length === length, `expected ${length} offsets, got ${offsets.length}`);
   for (let i = 1; i < length; i++) {
-    check((offsets[i] as number) >= (offsets[i - 1] as number), "offsets go back");
+    check((offsets[i] as number) >= (offsets[i - 1] as number), "offsets decrease");
   }
-  check((offsets[length - 1] as number) <= end, "offsets point behind the data");
+  check((offsets[length - 1] as number) <= end, "offsets point past the data");
 }
 
 /** Views a frame as little-endian 32-bit words, copying it if it is not aligned. */

@@ -115,7 +115,7 @@ function tellOf(
         const text =
           why !== null
             ? `${task.key} waits for a worker, and none will come: ${why}`
-            : `${task.key} waits for a ${name} worker, and no worker here is one: ${how}`;
+            : `${task.key} waits for a ${name} worker, but none is connected: ${how}`;
         log(turn, { level: "info", event: "no-worker", text, client: client.id });
         // Both Dask and acme clients print the events of the topic "warn".
         toClient(turn, client, { op: "event", topic: "warn", event: [turn.nowMs / 1000, text] });

@@ -478,7 +478,7 @@ function tendParked(turn: Turn): void {
     if (parked.kind === "restart") restartTimedOut(turn, parked);
     else if (parked.kind === "retire") reply(turn, parked.requestId, parked.retired);
     else if (parked.kind === "copies") {
-      refuse(turn, parked.requestId, "copying took longer than any request may", "TimeoutError");
+      refuse(turn, parked.requestId, "copying between workers timed out", "TimeoutError");
     } else {
       freeArrivals(turn, parked);
       refuse(turn, parked.requestId, "no worker took the scattered data in time", "TimeoutError");

@@ -288,7 +288,7 @@ export function acquireLocks(turn: Turn, asked: Asked<"multi_lock_acquire">): vo
 
 function whyNot(isKnown: boolean, needed: number, offered: number): string | null {
   if (isKnown) return "this MultiLock is already held or requested";
-  return needed > 0 && needed <= offered ? null : `${needed} locks are wanted of ${offered}`;
+  return needed > 0 && needed <= offered ? null : `cannot acquire ${needed} of ${offered} locks`;
 }
 
 /** Joins the locks' queues, shortest first, until enough locks are held. Returns true if they are. */

@@ -143,7 +143,7 @@ export function endFlush(turn: Turn, asked: Change, isLate: boolean): void {
     return;
   }
   endChange(turn, asked.requestId, uid);
-  const text = `client ${client} is gone: its datasets are as they were`;
+  const text = `client ${client} is gone: its datasets were not changed`;
   if (isLate) refuse(turn, asked.requestId, text, "TimeoutError");
 }
 

@@ -45,7 +45,7 @@ export function setMetadata(
     levels = levelsOf(value);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
-    return `set_metadata takes no such dictionary: ${error.message}`;
+    return `set_metadata cannot store this dictionary: ${error.message}`;
   }
   const added = addedBytes(state, path, levels);
   const { metadataBytes } = coreLimits;
