@@ -1,19 +1,18 @@
-// Every bound of this package in one place, with its unit in the name.
-// Rooms read the numbers here; nothing else may invent a limit of its own.
+// The limits and thresholds of this package.
 
 /** Named limits of `@acme/serialize`. */
 export const serializeLimits = {
-  /** Buffers of at least this size travel as frames of their own, uncopied. */
+  /** Buffers of at least this size are sent as separate frames, without copying. */
   outOfBandBytes: 1024,
-  /** From this size on msgpackr's native part earns what it costs to load. */
+  /** From this size, msgpackr's native decoder is worth its loading time. */
   nativeReaderBytes: 16 * 1024,
   /** Containers nested deeper than this are written to the shared table, so no walk overflows. */
   inlineDepth: 200,
-  /** Objects get a fast layout when they are read: in values up to this size besides their buffers, … */
+  /** The largest document, excluding buffers, whose objects are optimized after decoding; see fast-layout.ts. */
   laidOutBytes: 256 * 1024,
-  /** … among the first so many items, … */
+  /** The most items that the layout optimization visits in total. */
   laidOutItems: 1_000,
-  /** … and no more than this in one list. An object with more fields is taken for a dictionary. */
+  /** The most items that it visits per array. Objects with more fields are treated as dictionaries and skipped. */
   laidOutFields: 128,
   /** Arrays up to this length are checked for named properties key by key. */
   inspectedArrayLength: 1000,
@@ -23,20 +22,20 @@ export const serializeLimits = {
   captureMaxBytes: 64 * 1024 * 1024,
   /** A variable with a smaller share of the captured data is not named in these messages. */
   captureNamedShare: 0.02,
-  /** Functions that one function may take along; an instance of a whole library holds more. */
+  /** The most functions that one function may capture. An instance of a whole library exceeds this. */
   capturedFunctions: 10_000,
-  /** Functions whose captures a snapshot keeps; with more, all travel with what they hold when sent. */
+  /** The most functions in a snapshot. With more, all captures are read at send time instead. */
   snapshotFunctions: 1_000,
-  /** Functions without captures whose packing is kept for closures of the same code. */
+  /** The number of cached packings of functions without captures. */
   packedCode: 1000,
-  /** A function is examined each time at first; then, if its variables cannot change, once in this time. */
+  /** A function is examined on this many sends, then once per `examinedMs` if its variables cannot change. */
   fullExaminations: 8,
   examinedMs: 1000,
   /** Functions kept loaded per process, least recently used dropped first. */
   loadedFunctions: 1000,
-  /** Packed size of all those that hold much data, and of such classes; the latest may have more. */
+  /** The total packed size of large functions or classes in a cache. The newest entry may exceed it. */
   loadedBytes: 16 * 1024 * 1024,
-  /** One that has captured futures holds values of unknown size: it counts as this much more. */
+  /** The extra size assumed for a function that captures futures, whose real size is unknown. */
   capturedFuturesBytes: 6 * 1024 * 1024,
   /** Compiled by-value sources kept per process. */
   compiledSources: 2000,
@@ -50,11 +49,11 @@ export const serializeLimits = {
   parsedScripts: 500,
   /** How long a module that is still evaluating may delay the search of its exports. */
   namespaceWaitMs: 500,
-  /** Chain of `cause` followed when an error is written. */
+  /** The maximum length of a serialized `cause` chain. */
   errorCauseDepth: 16,
-  /** Errors kept of one AggregateError. */
+  /** The most errors serialized for one AggregateError. */
   aggregateErrors: 100,
-  /** Characters of text kept for an error property that cannot travel itself. */
+  /** The maximum length of the text that replaces an unserializable error property. */
   errorTextLength: 2000,
   /** Columns of padding in front of a by-value source, so that stacks keep their columns. */
   paddedColumns: 2000,

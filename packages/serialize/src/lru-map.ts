@@ -1,5 +1,5 @@
-// A Map that forgets what was used longest ago once it holds more than its limits.
-// Must not know what it holds: nothing is closed or told when an entry goes.
+// A least-recently-used cache, limited by count and size. Evicted entries are simply dropped, without
+// cleanup.
 
 /** Bounded map; reading an entry makes it the newest. */
 export class LruMap<K, V> {
@@ -8,7 +8,7 @@ export class LruMap<K, V> {
   readonly #entries = new Map<K, V>();
   readonly #weights = new Map<K, number>();
 
-  /** @param limitBytes - of the entries that were weighed */
+  /** @param limitBytes - the limit on the total of the sizes passed to `weigh` */
   constructor(limit: number, limitBytes = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
     this.#limitBytes = limitBytes;
@@ -36,7 +36,7 @@ export class LruMap<K, V> {
     this.delete(oldest as K);
   }
 
-  /** Other heavy entries make room for this one. For light ones their number is limit enough. */
+  /** Records an entry's size, evicting other large entries if needed. Small entries are limited only by count. */
   weigh(key: K, bytes: number): void {
     if (bytes <= this.#limitBytes / this.#limit || !this.has(key)) return;
     this.#weights.set(key, bytes);

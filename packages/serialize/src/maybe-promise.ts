@@ -1,14 +1,13 @@
-// A value now or later: spares a microtask where nothing has to be waited for.
-// Knows nothing of what the values are; errors pass through as they come.
+// Helpers for values that may be promises, which avoid a microtask when the value is ready.
 
 /** Either the value itself or a promise of it; `await` works on both. */
 export type MaybePromise<T> = T | Promise<T>;
 
-/** What async functions return, also where a library such as zone.js has replaced `Promise`. */
+/** The native Promise class, even if a library such as zone.js has replaced the global. */
 const EnginePromise = (async () => {})().constructor;
 
 /**
- * Whether there is something to wait for.
+ * Whether a value is a promise.
  *
  * @example
  * ```ts
@@ -20,7 +19,7 @@ export function isPromise<T>(value: MaybePromise<T>): value is Promise<T> {
   return value instanceof EnginePromise || value instanceof Promise;
 }
 
-/** Continues with a value, at once when it is there. */
+/** Calls `next` with the value, synchronously unless the value is a promise. */
 export function whenReady<T, R>(
   value: MaybePromise<T>,
   next: (value: T) => MaybePromise<R>,

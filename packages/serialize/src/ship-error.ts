@@ -1,5 +1,5 @@
-// The error for whatever cannot go to another process, and its closed list of codes.
-// The message reads: what -> why -> where it was reached -> what to do.
+// The errors and warnings of serialization. An error message states the problem, its cause, the path to the
+// value and a remedy.
 import { AcmeError } from "@acme/protocol";
 
 /** Why a function or value could not be shipped, or not be loaded. */
@@ -32,11 +32,11 @@ export type ShipErrorCode =
 
 /** The parts of a {@link FunctionShipError}. */
 export interface ShipProblem {
-  /** What cannot go and why. */
+  /** What cannot be serialized, and why. */
   readonly what: string;
   /** What the user should do instead. */
   readonly hint?: string | undefined;
-  /** Names of what was walked through to get there, outermost first. */
+  /** The path to the offending value, outermost first. */
   readonly path?: readonly string[] | undefined;
   /** `file:line:column` of the function at fault, if known. */
   readonly location?: string | undefined;
@@ -101,7 +101,7 @@ export function renamePath(
 const hasPath = (error: unknown): error is Pick<FunctionShipError, "path"> =>
   Array.isArray((error as { path?: unknown } | null | undefined)?.path);
 
-/** One remark about a shipped function; shown to the user once. */
+/** A warning about a serialized function, shown to the user once. */
 export interface FunctionWarning {
   readonly code:
     | "ASSIGNS_CAPTURE"
@@ -116,12 +116,12 @@ export interface FunctionWarning {
 }
 
 /**
- * One step of the way into a value, turned into words only for an error: an index or key, or a phrase
- * such as `captured variable 'db'`.
+ * One step of a path into a value: an index, a key, or a phrase such as `captured variable 'db'`. Steps are
+ * formatted only if there is an error.
  */
 export type Step = string | number | { readonly phrase: string };
 
-/** Joins steps to phrases: functions and captures stand alone, keys are glued as `.pool[2]`. */
+/** Formats a path. Phrases stay separate, and consecutive keys are joined, as in `.pool[2]`. */
 export function describePath(steps: readonly Step[]): string[] {
   const phrases: string[] = [];
   let glued = "";

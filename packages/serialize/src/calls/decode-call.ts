@@ -1,5 +1,5 @@
-// Puts a task's call together: the function, kept from earlier tasks of the same call, shared
-// arguments, fresh for every task because inputs are private, and the task's own values.
+// Decodes a task's call from its template and its own values. The function is cached between tasks, but
+// shared arguments are decoded for each task, because tasks may modify their inputs.
 import { serializeLimits } from "../limits.js";
 import { decodeValue, keptBytes, loadFunction, withFutures } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
@@ -20,7 +20,7 @@ import {
   unpackHeader,
 } from "../values/document.js";
 
-/** A call ready to be made. */
+/** A decoded function with its arguments. */
 export interface DecodedCall {
   readonly fn: LoadedFunction;
   readonly args: readonly unknown[];
@@ -28,15 +28,15 @@ export interface DecodedCall {
 
 interface Layout {
   readonly hash: string;
-  /** The function is loaded again when more was said of classes. */
+  /** The cache key. It covers the registered classes, so that a change to them reloads the function. */
   readonly kept: string;
   readonly functionFrames: readonly Uint8Array[];
   readonly argumentFrames: readonly Uint8Array[];
-  /** What the sender has said of its classes. */
+  /** The classes that the sender registered. */
   readonly classes: SentClasses;
-  /** For arguments that are only items and plain constants: how to put them together. */
+  /** A fast way to build the arguments, available if they are all items or primitive constants. */
   readonly recipe: readonly Ingredient[] | undefined;
-  /** A function that holds no more than its frames say stays as long as somebody keeps these. */
+  /** The loaded function, cached for as long as the frames are alive. Unset if it captures futures. */
   fn: LoadedFunction | undefined;
 }
 
@@ -49,13 +49,13 @@ const functions = new LruMap<string, LoadedFunction>(
 );
 
 /**
- * Decodes one task's call from its template and its row. Comes at once, without a promise, when
- * the function is loaded already and no module is missing.
+ * Decodes a task's call from its template and its row. Returns synchronously if the function and all needed
+ * modules are already loaded.
  *
- * @param templateFrames - frames made by `encodeTemplate`
- * @param itemFrames - frames of one row made by `encodeItems`
+ * @param templateFrames - frames from `encodeTemplate`
+ * @param itemFrames - the frames of one row from `encodeItems`
  * @param options - how futures are resolved, and whether buffers are private copies
- * @throws FunctionShipError when a module is missing, differs or fails on this host
+ * @throws FunctionShipError if a module is missing, differs or fails on this host
  * @example
  * ```ts
  * const { fn, args } = await decodeCall(template.frames, row.frames, {});
@@ -68,7 +68,7 @@ export function decodeCall(
   options: DecodeOptions = {},
 ): MaybePromise<DecodedCall> {
   const layout = layoutOf(templateFrames);
-  // Arguments first: should they be unreadable, no load of the function is left behind unwatched.
+  // Decode the arguments first, so that an error in them leaves no unobserved promise for the function.
   const args = decodeArguments(layout, itemFrames, options);
   const fn = functions.get(layout.kept) ?? layout.fn ?? loadAndKeep(layout, options);
   if (!isPromise(fn) && !isPromise(args)) return { fn, args };
@@ -89,7 +89,7 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
       throw badDocument("its header names modules or classes that are none");
     }
     if (areStoredModules(stored)) useStoredModules({ folder: stored[0], modules: stored[1] });
-    // Once for each template; a refused one is looked at again the next time.
+    // Checked once per template. A rejected template is not cached, so it is checked again next time.
     checkVersions(versions);
     if (Array.isArray(loaders) && loaders.includes("tsx")) noteTsxSender();
     const split = 1 + parts[1];
@@ -108,7 +108,10 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
   return layout;
 }
 
-/** Most calls share no object: their arguments need no document to be read for every task. */
+/**
+ * Returns a recipe if the shared arguments contain no objects, as in most calls. It avoids decoding them
+ * per task.
+ */
 function recipeOf(frames: readonly Uint8Array[]): Ingredient[] | undefined {
   const document = unpackDocument(frames[0]);
   if (document.plain || !Array.isArray(document.root)) return undefined;
@@ -148,7 +151,7 @@ function decodeArguments(
   });
 }
 
-/** Registers here what another process has registered. */
+/** Registers the sender's classes in this process. */
 async function openClasses(sent: SentClasses): Promise<void> {
   for (const frames of sent) {
     try {
@@ -159,7 +162,7 @@ async function openClasses(sent: SentClasses): Promise<void> {
       ];
       registerClass(kind, { encode, decode });
     } catch (error) {
-      // Without its module nobody can make an instance here either.
+      // Skip a class whose module cannot be loaded, since no task here can instantiate it either.
       if (!(error instanceof FunctionShipError)) throw error;
     }
   }

@@ -1,6 +1,6 @@
-// Encodes calls and values for other processes. What all tasks of a map share, the function and the
-// arguments that stay the same, is one template; what each has of its own, and results, are values:
-// plain data is packed as it is, all else goes through the graph walk.
+// Encodes calls and values for other processes. The function and shared arguments of a map form one
+// template. Per-task arguments and results are encoded as values: plain data directly, and everything else
+// by walking the object graph.
 import { pathToFileURL } from "node:url";
 import type { Description } from "../functions/description.js";
 import { type PackedFunction, packFunction } from "../functions/pack-function.js";
@@ -15,16 +15,16 @@ import { hashFrames, mark, packHeader, tag } from "../values/document.js";
 import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js";
 import { isPlainPrimitive, PlainCheck } from "../values/plain.js";
 
-/** What all tasks of a call share. */
+/** The function and arguments that all tasks of a map share. */
 export interface CallTemplate {
   readonly fn: (...args: never[]) => unknown;
-  /** Shared values, and `item(n)` where each task has its own. */
+  /** The shared values, with `item(n)` as a placeholder for each per-task value. */
   readonly args: readonly unknown[];
-  /** Those who make the calls load these texts in place of the modules' files. */
+  /** Stored copies of modules, which workers load instead of the original files. */
   readonly stored?: StoredModules | undefined;
 }
 
-/** A call template ready to travel. */
+/** A serialized call template. */
 export interface EncodedTemplate {
   /** SHA-256 of the frames: the same call encodes to the same id. */
   readonly id: string;
@@ -37,11 +37,11 @@ export interface EncodedTemplate {
 }
 
 /**
- * Encodes what all tasks of a map call share.
+ * Encodes the function and arguments that all tasks of a map share.
  *
  * @param template - the function and its arguments
- * @param options - `refOf` names values that live elsewhere
- * @throws FunctionShipError naming what cannot travel
+ * @param options - `refOf` identifies remote values, such as futures
+ * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
  * const template = await encodeTemplate({ fn: (x: number, k: number) => x * k, args: [item(0), 3] });
@@ -55,7 +55,7 @@ export async function encodeTemplate(
   options: EncodeOptions = {},
 ): Promise<EncodedTemplate> {
   const items = itemsOnly(template.args);
-  // Both begin at once, so that both see the values of this moment.
+  // Start both before any `await`, so that they see the current values.
   const packing = packFunction(template.fn, options);
   const registering = encodeClasses();
   const { stored } = template;
@@ -72,10 +72,10 @@ export async function encodeTemplate(
   return made;
 }
 
-/** By what they are made of: a packing that comes a second time is that of a function without state. */
+/** Cached templates. Only a stateless function yields the same `PackedFunction` twice, so reuse is safe. */
 const ofItems = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
 
-/** Arguments that say nothing but which item they are, as one text. */
+/** Returns a cache key if all arguments are item placeholders, and otherwise undefined. */
 function itemsOnly(args: readonly unknown[]): string | undefined {
   let text = "";
   for (const arg of args) {
@@ -106,7 +106,7 @@ function joined(
   classes: SentClasses,
   stored?: StoredModules,
 ): EncodedTemplate {
-  // Not in the document of the arguments, which is read for every task.
+  // These go in the header, because the arguments' document is decoded for every task.
   const extra = [
     shared.sources,
     classes,
@@ -125,7 +125,7 @@ function joined(
   };
 }
 
-/** A text that was stored after an edit is not what this process has packed, and must not stand for it. */
+/** Omits stored modules that were edited after this process first read them, and so differ from the packed code. */
 function sentModules({ folder, modules }: StoredModules): unknown[] {
   const isPacked = ([path, sha256]: (typeof modules)[number]) =>
     firstSeenHash(pathToFileURL(path).href) === sha256;
@@ -154,7 +154,7 @@ export function item(index: number): Item {
   return new Item(index);
 }
 
-/** Writes the shared arguments of a template; placeholders only stand at the top. */
+/** Writes a template's shared arguments. Placeholders are recognized only at the top level. */
 function writeArguments(encoder: GraphEncoder, args: readonly unknown[]): unknown[] {
   const node: unknown[] = new Array(args.length).fill(null);
   args.forEach((value, at) => {
@@ -165,12 +165,12 @@ function writeArguments(encoder: GraphEncoder, args: readonly unknown[]): unknow
 }
 
 /**
- * Encodes the per-task values of a map call, one row per task. Rows of plain data cost well under
- * a microsecond each.
+ * Encodes the per-task values of a map, one row per task. Rows of plain data take well under a microsecond
+ * each.
  *
- * @param rows - for each task the values of `item(0)`, `item(1)`, ...
- * @param options - `refOf` names values that live elsewhere
- * @throws FunctionShipError for values that cannot travel
+ * @param rows - for each task, the values of `item(0)`, `item(1)`, ...
+ * @param options - `refOf` identifies remote values, such as futures
+ * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
  * const rows = await encodeItems([[1], [2], [3]]);
@@ -185,8 +185,8 @@ export function encodeItems(
 }
 
 /**
- * How the classes that are registered here travel, as of now: goes along so that tasks can return
- * instances of them, whether they got them, made them or had them from other tasks.
+ * Encodes the currently registered classes. They are sent with every template, so that tasks can return
+ * instances wherever those came from.
  */
 async function encodeClasses(): Promise<SentClasses> {
   const sent = await Promise.all(registeredClasses().map(encodeClass));
@@ -197,19 +197,21 @@ async function encodeClass({ kind, encode, decode }: StoredEncoding) {
   try {
     return (await encodeValue([kind, encode, decode])).frames;
   } catch (error) {
-    // It travels one way only, and keeps no other function from being sent.
+    // Skip the registration instead of failing the call. Instances can then be sent to workers, but not
+    // back.
     if (error instanceof FunctionShipError) return null;
     throw error;
   }
 }
 
 /**
- * Encodes many values, each on its own: identity is kept inside a value, not between them. What they
- * are when this is called travels, unless a function inside the same value has to be looked for in its module.
+ * Encodes each value separately: object identity is preserved within a value, but not between values.
+ * Values are captured at the time of the call, unless they contain a function whose module must be searched
+ * asynchronously.
  *
  * @param values - data of any kind, class instances, functions and classes
- * @param options - `refOf` names values that live elsewhere
- * @throws FunctionShipError for values that cannot leave the process
+ * @param options - `refOf` identifies remote values, such as futures
+ * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
  * const [first] = await encodeValues([{ when: new Date(0), data: new Float64Array(1e6) }]);
@@ -236,7 +238,7 @@ export async function encodeValues(
   }
   // A function or class that many rows share is examined once for all of them.
   const memo = new Map<object, MaybePromise<Description>>();
-  // No value waits for another one: what its functions have captured may change meanwhile.
+  // Start all values at once, because captured variables could change while waiting for another value.
   const finishing = unfinished.map(async ({ index, encoder }) => {
     const writing = writeFunctions(encoder, { snapshot: options.snapshot, memo });
     const { warnings } = isPromise(writing) ? await writing : writing;
@@ -247,9 +249,9 @@ export async function encodeValues(
 }
 
 /**
- * What {@link encodeValue} gives for a number, a text or the like, without a promise.
+ * A synchronous {@link encodeValue} for primitives.
  *
- * @returns undefined for objects, and for whatever msgpack does not keep exactly
+ * @returns undefined for objects, and for primitives that msgpack cannot represent exactly
  * @example
  * ```ts
  * const { frames } = encodePrimitive(result) ?? (await encodeValue(result));

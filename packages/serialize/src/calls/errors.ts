@@ -1,5 +1,5 @@
-// Errors between processes. Writing one never fails: what cannot travel becomes text, because an
-// error about an error would hide the first.
+// Serializes errors. Encoding never fails, because that would hide the original error: unserializable parts
+// become text.
 
 import { inspect } from "node:util";
 import { RemoteError } from "@acme/protocol";
@@ -13,7 +13,7 @@ import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js
 import { errorBaseName } from "../values/object-kinds.js";
 import { PlainCheck } from "../values/plain.js";
 
-/** An error as it travels; plain data but for the values of its properties. */
+/** A serialized error. Everything except the property values is plain data. */
 interface ErrorRecord {
   readonly base: string;
   readonly name: string;
@@ -27,9 +27,9 @@ interface ErrorRecord {
 type ErrorPart = { readonly error: ErrorRecord } | { readonly value: unknown };
 
 /**
- * Encodes whatever a task threw. Never throws itself: properties that cannot travel become text.
+ * Encodes a value that a task threw. Never throws: unserializable properties become text.
  *
- * @param error - anything that was thrown
+ * @param error - any thrown value
  * @example
  * ```ts
  * const { frames } = encodeError(new RangeError("too long", { cause: { at: 3 } }));
@@ -40,14 +40,14 @@ export function encodeError(error: unknown): EncodedValue {
   try {
     return encodeNow(partOf(error, 0));
   } catch {
-    // A getter or a proxy in the way: text still gets through.
+    // A getter or proxy threw, so send only the text.
     return plainValue({ error: textRecord(error) });
   }
 }
 
 /**
- * Decodes an error made by `encodeError`: an error of its built-in class, or a RemoteError that
- * carries the name of its own. A thrown value that was no error becomes the `cause` of one.
+ * Decodes the output of `encodeError`. Built-in errors keep their class, and others become a RemoteError
+ * with the original name. A thrown value that is not an error becomes the `cause` of a RemoteError.
  *
  * @param frames - the frames of an encoded error
  */
@@ -106,7 +106,7 @@ function isErrorLike(thrown: unknown): thrown is Error {
 }
 
 function read(holder: object, key: string): unknown {
-  // A getter that throws has nothing to tell.
+  // Treat a throwing getter as a missing property.
   return orElse(() => Reflect.get(holder, key), undefined);
 }
 
@@ -125,7 +125,7 @@ function textRecord(thrown: unknown): ErrorRecord {
   };
 }
 
-/** The value itself if it can be encoded at once, its text otherwise. */
+/** Returns the value if it can be encoded synchronously, and otherwise its text. */
 function shippable(value: unknown): unknown {
   if (new PlainCheck().accepts(value)) return value;
   const encoder = new GraphEncoder();
@@ -133,14 +133,14 @@ function shippable(value: unknown): unknown {
     encoder.encode(value);
     if (encoder.pending.length === 0) return value;
   } catch (error) {
-    // Only the refusal of a value is expected here; anything else is a bug worth seeing.
+    // Only FunctionShipError is expected, but other errors also fall back to text.
     if (!(error instanceof FunctionShipError)) return text(value);
   }
   return text(value);
 }
 
 function text(value: unknown): string {
-  // A proxy or a custom inspector that throws.
+  // A proxy or a custom inspector may throw.
   return orElse(
     () => inspect(value, { depth: 1 }).slice(0, serializeLimits.errorTextLength),
     "[unreadable value]",

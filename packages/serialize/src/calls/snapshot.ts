@@ -1,6 +1,5 @@
-// Values as they are at one moment, for documents that are written later: data is copied, and of
-// functions it is kept what they captured. What cannot be copied stays as it is, and is refused, or
-// sent by name, where it is written.
+// Captures values now for serialization later, by copying data and recording the variables that functions
+// capture. Values that cannot be copied are left for the encoder to reject or send by name.
 
 import { types } from "node:util";
 import { isReference, orElse } from "@acme/runtime/values";
@@ -23,19 +22,20 @@ import {
 } from "../values/object-kinds.js";
 import { hasNamedProperties } from "../values/plain.js";
 
-/** Marks an object that never changes and keeps something alive elsewhere, which a copy would not. */
+/** Marks an immutable handle that keeps a remote resource alive. It is not copied, since a copy would not do that. */
 const handleKey = Symbol.for("acme.handle");
 
-/** What is known of memory that views look at. */
+/** Tracks how much of a buffer has been copied for its views. */
 interface SeenMemory {
-  /** Bytes of it that were copied view by view. */
+  /** The total bytes of the views copied so far. */
   copied: number;
   whole: ArrayBufferLike | undefined;
 }
 
 /**
- * Keeps values as they are when {@link Snapshot.take} is called, while the program goes on to change
- * them. Given to the encoders, it also tells them what functions had captured then.
+ * Preserves values as they are when {@link Snapshot.take} is called, even if the program changes them
+ * later. Pass the snapshot to the encoders, so that functions also use their captured values from that
+ * time.
  *
  * @example
  * ```ts
@@ -49,35 +49,35 @@ interface SeenMemory {
 export class Snapshot {
   readonly #stays: (value: object) => boolean;
   #descriptions = new WeakMap<object, MaybePromise<Description | undefined>>();
-  /** Functions that were met and are still to be described. */
+  /** Functions that have been found but not yet described. */
   #functions: object[] = [];
   #functionsMet = 0;
-  /** Of instances that are taken apart by their own `encode`. */
+  /** The encoded forms of instances whose class has a custom `encode`. */
   readonly #forms = new WeakMap<object, unknown>();
   readonly #ownMemory = new WeakSet<ArrayBufferLike>();
   readonly #copies = new Map<object, object>();
   readonly #memory = new Map<ArrayBufferLike, SeenMemory>();
-  /** Copies whose content is still to come, so that depth costs no stack. */
+  /** Pending work to fill in copies. Using a list avoids stack overflows on deep values. */
   readonly #unfilled: (() => void)[] = [];
   #isTaking = false;
 
-  /** @param stays - tells values that stand for something elsewhere and never change */
+  /** @param stays - identifies immutable references to remote values, which are not copied */
   constructor(stays: (value: object) => boolean = () => false) {
     this.#stays = stays;
   }
 
-  /** The value as it is now; what is shared inside of it stays shared. */
+  /** Returns a deep copy that preserves shared references within the value. */
   take<T>(value: T): T {
     let taken = this.#takeAll(value);
     if (taken !== undefined) return taken.copy as T;
-    // A whole library is among what functions hold: the second time it is found, and left out.
+    // The functions capture a whole library. Retry in a mode that detects it and leaves it out.
     void findingLarge(async () => {
       taken = this.#takeAll(value);
     });
     return (taken ?? { copy: value }).copy as T;
   }
 
-  /** @returns undefined if more functions were met than are looked at */
+  /** Returns undefined if the value contains too many functions. */
   #takeAll(value: unknown): { readonly copy: unknown } | undefined {
     this.#isTaking = true;
     this.#functionsMet = 0;
@@ -101,17 +101,17 @@ export class Snapshot {
     }
   }
 
-  /** What a function was when it was taken; undefined if it never was, or could not be described. */
+  /** Returns a function's recorded description. Undefined if it was not seen or could not be described. */
   descriptionOf(target: object): MaybePromise<Description | undefined> {
     return this.#descriptions.get(target);
   }
 
-  /** What the `encode` of its class made of an instance. */
+  /** Returns the recorded result of an instance's custom `encode`. */
   formOf(value: object): unknown {
     return this.#forms.get(value);
   }
 
-  /** Whether memory is a copy made here, which nobody writes to. */
+  /** Whether a buffer is a private copy made by this snapshot, and so will not change. */
   owns(memory: ArrayBufferLike): boolean {
     return this.#ownMemory.has(memory);
   }
@@ -127,17 +127,17 @@ export class Snapshot {
   };
 
   #tryToBegin(value: object): object {
-    // An accessor that throws does so again for the encoder, which knows the way to it.
+    // Ignore a throwing accessor. It will throw again in the encoder, which can report its path.
     return orElse(() => this.#begin(value), value);
   }
 
-  /** Their content comes with that of the value whose taking led here, if one is being taken. */
+  /** Copies captured values, as part of the current `take` if one is in progress. */
   readonly #keep = (values: readonly unknown[]): readonly unknown[] =>
     this.#isTaking ? values.map(this.#copy) : this.take(values);
 
   #hold(target: object): void {
     if (this.#descriptions.has(target) || packedBefore(target) !== undefined) return;
-    // Functions may capture each other.
+    // Mark the function as seen first, because functions may capture each other.
     this.#descriptions.set(target, undefined);
     this.#functions.push(target);
     this.#functionsMet += 1;
@@ -149,7 +149,7 @@ export class Snapshot {
       const held = isPromise(description) ? description.catch(() => undefined) : description;
       this.#descriptions.set(target, held);
     } catch {
-      // Where it is written it is refused, by a message that says how it was reached.
+      // The encoder will reject the function, with a message that includes its path.
     }
   }
 
@@ -219,7 +219,7 @@ export class Snapshot {
     return this.#define(copy, base.entries);
   }
 
-  /** The content of a built-in kind; the value itself for those that are as good as constant. */
+  /** Copies a built-in object. Types that are effectively immutable are returned as they are. */
   #native(value: object): object {
     if (ArrayBuffer.isView(value)) return this.#view(value);
     if (types.isAnyArrayBuffer(value)) return this.#wholeMemory(value);
@@ -265,8 +265,8 @@ export class Snapshot {
   }
 
   /**
-   * Each view gets memory of its own, which is free again when its call is over, unless views overlap
-   * so much, as the windows of a signal do, that one copy of everything is less.
+   * Copies a view into its own buffer, which can be freed when its call finishes. If views overlap heavily,
+   * like sliding windows over a signal, they share one copy of the whole buffer instead.
    */
   #view(view: ArrayBufferView): ArrayBufferView {
     const { buffer, byteOffset, byteLength } = view;

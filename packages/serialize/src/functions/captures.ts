@@ -1,6 +1,6 @@
-// Decides, for every free name of a function, what travels for it: an import record, the value it
-// holds now, nothing because every process has it, or an error that says why it cannot. A variable that
-// several functions assign stays one for all of them: it travels as a small object that they all hold.
+// Resolves each free variable of a function to an import record, its current value, nothing (for standard
+// globals), or an error. A variable that functions assign is sent in a small holder object, so that they
+// still share it.
 import { getOrInsert } from "@acme/runtime/values";
 import { globalNames, moduleNames } from "../inspect/builtins.js";
 import { type FunctionScope, valueIn } from "../inspect/inspector.js";
@@ -20,21 +20,21 @@ import type { FreeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
 import { isTooLarge, recreatedFrom, refuseChanged } from "./recreated-constants.js";
 
-/** A variable that travels with what it holds now. */
+/** A captured variable and its current value. */
 export interface CapturedValue {
   readonly name: string;
   readonly value: unknown;
-  /** What messages call it, if not by its name. */
+  /** The name to use in messages, if it differs from `name`. */
   readonly label?: string | undefined;
-  /** Set for what functions assign: it stays one variable for all of them. */
+  /** Set if functions assign the variable, so that it must stay shared between them. */
   readonly shared?: SharedVariable | undefined;
 }
 
-/** What the free names of a function stand for. */
+/** The resolved free variables of a function. */
 export interface Captures {
   readonly imports: ImportRecord[];
   readonly values: CapturedValue[];
-  /** Constants that are made again from their initialisers. */
+  /** Constants that the receiver recreates from their initialisers. */
   readonly recreated: { readonly name: string; readonly initialiser: AnyNode }[];
   /** Names the loader of the other process must provide, such as `require`. */
   readonly provided: string[];
@@ -86,7 +86,7 @@ function isViteParameter({ kind, node }: Declaration, around: readonly AnyNode[]
   );
 }
 
-/** The innermost scope that holds a name; the global object only for interactive programs. */
+/** Returns the innermost scope that holds a name. The global object counts only in interactive programs. */
 function holderOf(name: string, { located }: Question): Record<string, unknown> | undefined {
   const innermost = located.scopes.find(
     ({ kind, variables }) => !kind.startsWith("Global") && Object.hasOwn(variables, name),
@@ -96,7 +96,7 @@ function holderOf(name: string, { located }: Question): Record<string, unknown> 
   return Object.hasOwn(globalThis, name) ? (globalThis as Record<string, unknown>) : undefined;
 }
 
-// At a prompt and under `node -e`, declarations of the user become properties of the global.
+// In the REPL and under `node -e`, the user's declarations become properties of the global object.
 function isInteractive(url: string): boolean {
   return /^(REPL\d*|\[eval\d*\]|\[stdin\]|evalmachine)/.test(url);
 }
@@ -124,11 +124,11 @@ function resolveUnheld(name: string, question: Question): void {
   );
 }
 
-/** A property of the global object that this program has made: other processes do not have it. */
+/** Whether this program defined the global, in which case other processes lack it. */
 export const isOwnGlobal = (name: string): boolean =>
   name in globalThis && !globalNames.has(name) && !isNewerGlobal(name);
 
-// A version of node younger than our list of names may offer more classes and functions.
+// A newer Node version may have built-in classes and functions that are missing from our list.
 function isNewerGlobal(name: string): boolean {
   const value: unknown = Object.getOwnPropertyDescriptor(globalThis, name)?.value;
   return typeof value === "function" && value.name === name && isPlatformCode(value);
@@ -164,7 +164,7 @@ function captureValue(
   captures.values.push({ name, value: partOf(value, used), shared });
 }
 
-// Bundlers turn constants into `var`; what nobody assigns again is still one.
+// Bundlers turn constants into `var`, so a variable that is never reassigned also counts as constant.
 function isConstantIn(
   program: AnyNode | undefined,
   name: string,
@@ -194,20 +194,20 @@ function notInitialised(name: string, question: Question): FunctionShipError {
   );
 }
 
-/** Only the exports that are used: others may be large, or alive. */
+/** Keeps only the exports that are used. Others may be large or hold live resources. */
 function partOf(value: unknown, members: ReadonlySet<string> | undefined): unknown {
   if (members === undefined || typeof value !== "object" || value === null) return value;
   const used = [...members].filter((key) => Object.hasOwn(value, key));
   return Object.fromEntries(used.map((key) => [key, Reflect.get(value, key)]));
 }
 
-/** Where a function meets a variable that it may share with others. */
+/** One function's use of a variable that it may share with other functions. */
 interface SharedVariable {
   readonly script: string;
   readonly name: string;
   /** Offset of the declaration. */
   readonly declared: number;
-  /** True for a variable of the module itself, of which there is only one. */
+  /** Whether the variable is at module level, and so has only one instance. */
   readonly single: boolean;
   /** Offset of the function. */
   readonly user: number;
@@ -225,7 +225,7 @@ function sharedVariable(
 ): SharedVariable | undefined {
   const { script, around, scopes, start: user, url } = located;
   if (binding === undefined) {
-    // At a prompt each line is a script of its own: which of the others assigns a variable is not known.
+    // Each REPL line is a separate script, so assume that another line may assign the variable.
     if (typeof value === "function" || !isInteractive(url)) return undefined;
     return { script: "prompt", name, declared: 0, single: true, user, scopes: [] };
   }
@@ -250,7 +250,7 @@ interface Holder {
 
 const holders = new WeakMap<object, Map<string, Holder[]>>();
 
-/** The object that stands for a variable in one document, the same for all functions that share it. */
+/** Returns the holder object for a variable. All functions in a document that share the variable get the same one. */
 export function sharedHolder(document: object, variable: SharedVariable, value: unknown): object {
   const { script, declared, name, user } = variable;
   const known = getOrInsert(holders, document, () => new Map<string, Holder[]>());
@@ -265,8 +265,9 @@ export function sharedHolder(document: object, variable: SharedVariable, value: 
   return holder.held;
 }
 
-// V8 does not tell one call of a function from another. Closures of one call see the same values
-// everywhere; two closures of the same text are of two calls, as two counters are.
+// V8 does not expose the identity of a scope, so this is a heuristic. Closures from one invocation see the
+// same values in every scope. Two closures with the same source, such as two counters, come from separate
+// invocations.
 function isSameVariable({ variable, users }: Holder, { single, user, scopes }: SharedVariable) {
   if (single) return true;
   if (users.has(user) || scopes.length !== variable.scopes.length) return false;
@@ -284,7 +285,7 @@ function isSameScope(a: FunctionScope, b: FunctionScope): boolean {
 /** Names of variables that code of a script assigns after they are declared. */
 interface AssignedNames {
   readonly anywhere: Set<string>;
-  /** By functions that do not declare them. */
+  /** Names assigned by a function that does not declare them. */
   readonly byFunctions: Set<string>;
 }
 
@@ -324,6 +325,6 @@ function loopTarget(node: AnyNode): AnyNode | undefined {
   return node.left.type === "VariableDeclaration" ? undefined : node.left;
 }
 
-/** The setter that functions made from the text of others carry. */
+/** Whether a function is the setter that the loader generates for functions rebuilt from source. */
 const isSetter = ({ params: [first] }: { params: readonly AnyNode[] }): boolean =>
   first?.type === "Identifier" && first.name === shippedNames.setter;

@@ -1,5 +1,5 @@
-// Whether two packed functions do the same: by their text, the modules they import and what they
-// capture, and not by where the text stands, since a line added above a function changes nothing in it.
+// Compares packed functions by source, imported modules and captured values. The position in the file is
+// ignored, because adding a line above a function does not change it.
 import { fileURLToPath } from "node:url";
 import { filePath } from "../modules/specifiers.js";
 import {
@@ -14,15 +14,14 @@ import {
 } from "../values/document.js";
 import { modulesIn } from "./write-functions.js";
 
-/** What a source record says of the place of its text. */
+/** Blank values for the location fields of a source record. */
 const nowhere = { url: "", line: 0, column: 0, mapped: false, classId: null };
 
 /**
- * A hash of what a packed function does. Unlike the hash of its frames it is the same when only the
- * place of the function has changed. Of a function that travels by reference it is its module's
- * content that counts. Of what is imported the user's own files count, and versions of packages.
+ * Hashes a packed function, ignoring its position in the file. A function sent by reference is identified
+ * by its module's content. Imports contribute the content of the user's files and the versions of packages.
  *
- * @param frames - those of a function packed by `packFunction`
+ * @param frames - frames from `packFunction`
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
  * ```ts
@@ -34,10 +33,10 @@ export function codeHash(frames: readonly Uint8Array[]): string {
 }
 
 /**
- * The hash that {@link codeHash} gave before it looked into imported modules, by which older records
- * know a function. Functions that import nothing have one hash.
+ * The earlier version of {@link codeHash}, which ignores imported modules and is found in older records.
+ * Both hashes are equal for a function without imports.
  *
- * @param frames - those of a function packed by `packFunction`
+ * @param frames - frames from `packFunction`
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
  * ```ts
@@ -48,7 +47,7 @@ export function formerCodeHash(frames: readonly Uint8Array[]): string {
   return hashOf(frames, tag.modules);
 }
 
-/** @param leftOut - tag of entries that do not count, which stand behind all others */
+/** @param leftOut - the tag of entries to ignore, which must be at the end of the table */
 function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
   const document = unpackDocument(frames[0]);
   if (document.plain) return hashFrames(frames);
@@ -60,7 +59,7 @@ function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
   return hashFrames([packGraph({ root, table, functions, segments }), ...frames.slice(1)]);
 }
 
-/** A node is a list whose third entry is the record of a function; others stay as they are. */
+/** Clears the location in a function node's source record. Other nodes are returned unchanged. */
 function withoutPlace(node: unknown): unknown {
   if (!Array.isArray(node)) return node;
   const record: unknown = node[2];
@@ -70,17 +69,17 @@ function withoutPlace(node: unknown): unknown {
 
 type Node = readonly unknown[];
 
-/** One of two versions, opened. */
+/** One of the two unpacked versions being compared. */
 interface Side extends GraphDocument {
   readonly frames: readonly Uint8Array[];
 }
 
 /**
- * What has changed from one version of a function to another, as parts of a sentence; empty when it
- * is none of text, captured variables and files that are imported.
+ * Describes the differences between two versions of a function, as phrases for a message. Only source,
+ * captured variables and imported files are compared.
  *
- * @param before - frames of a function packed by `packFunction`
- * @param now - those of the later version
+ * @param before - the earlier version's frames from `packFunction`
+ * @param now - the later version's frames
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
  * ```ts
@@ -109,7 +108,7 @@ export function codeChanges(
   ];
 }
 
-/** The function itself, behind what was bound to it. */
+/** Returns the node of the task function, unwrapping bound functions. */
 function taskOf({ root, table }: Side): Node | undefined {
   let node = root;
   while (isNode(node) && (node[1] === tag.ref || node[1] === tag.bound)) {
@@ -133,7 +132,7 @@ function editedFiles(old: Side, young: Side): Set<string> {
 }
 
 /**
- * The paths of the modules that a packed function needs, or the functions and classes in a packed value.
+ * Returns the module paths needed by a packed function, or by the functions and classes in a packed value.
  *
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
@@ -144,7 +143,7 @@ function editedFiles(old: Side, young: Side): Set<string> {
 export function moduleFilesOf(frames: readonly Uint8Array[]): string[] {
   const document = unpackDocument(frames[0]);
   if (document.plain) return [];
-  // Only a packed function lists what its modules import in turn.
+  // A packed value, unlike a packed function, does not list transitive imports, so find them here.
   const { sources } = modulesIn({
     functionEntries: () => document.functions.map((at) => document.table[at]),
   });
@@ -161,7 +160,7 @@ function filesOf({ functions, table }: GraphDocument): (readonly [string, string
   });
 }
 
-/** A value with all it refers to, as text that is the same for the same value. */
+/** Returns canonical text for a value and everything that it references, for comparison. */
 function plainText({ table, segments, frames }: Side, node: unknown): string {
   const met = new Map<unknown, number>();
   const bytesOf = (segment: unknown) => {

@@ -1,12 +1,12 @@
-// Finds what a function changes of the things that it has from outside: entries of arrays, Maps, Sets and
-// objects. By syntax alone; whether a name stands for such a thing is not known here.
+// Finds where a function mutates captured arrays, Maps, Sets and objects. The analysis is purely syntactic,
+// so the caller must check the values' actual types.
 import type { AnyNode } from "../inspect/syntax.js";
 
-/** One change of what a free name holds: `out[i] = x`, `state.list.push(x)`. */
+/** One mutation through a free variable, such as `out[i] = x` or `state.list.push(x)`. */
 export interface ContentChange {
-  /** The fields on the way to what is changed, as far as the text tells them. */
+  /** The property path to the mutated value. Computed keys appear as empty strings. */
   readonly path: readonly string[];
-  /** The method that changes it; undefined for an assignment. */
+  /** The mutating method, or undefined for an assignment. */
   readonly method: string | undefined;
 }
 
@@ -17,24 +17,24 @@ interface Scope {
   declares(name: string): boolean;
 }
 
-/** Methods that change what they are called on, of lists, maps and sets. */
+/** The mutating methods of arrays, Maps and Sets. */
 const changing = new Set("add clear delete fill pop push set shift splice unshift".split(" "));
-/** These give the list as well, and who takes it needs no other. */
+/** These methods also return the array, so they count as mutations only if the result is discarded. */
 const rearranging = new Set("copyWithin reverse sort".split(" "));
 
-/** Collects changes from the nodes of a function, each of which is shown before those inside of it. */
+/** Collects the mutations in a function. Pass its nodes to `see`, parents before children. */
 export class ContentChanges {
   readonly #changes = new Map<string, ContentChange[]>();
-  /** Whatever is read back is a memory of the worker's own, which works there as it does here. */
+  /** Variables that are also read back. These are caches, which work just as well on a worker. */
   readonly #readBack = new Set<string>();
-  /** Counted in or sorted, maybe for what else the function does with it. */
+  /** Variables that are accumulated into or sorted, possibly for later use in the same function. */
   readonly #prepared = new Set<string>();
   readonly #targets = new Set<AnyNode>();
 
   /**
-   * Free names whose content is changed for nobody: a cache is none of them.
+   * Returns the mutations whose effect would be lost on a worker, by variable. Caches are excluded.
    *
-   * @param uses - all places where each free name stands
+   * @param uses - all occurrences of each free variable
    */
   lost(uses: ReadonlyMap<string, readonly unknown[]>): ReadonlyMap<string, ContentChange[]> {
     const isLost = ([name, changes]: [string, ContentChange[]]) => {
@@ -50,7 +50,7 @@ export class ContentChanges {
         this.#member(node, scope);
         return;
       case "AssignmentExpression":
-        // `??=` and the like keep what is there already.
+        // Logical assignments such as `??=` read the existing value, as a cache does.
         this.#change(node.left, scope, /^[?|&]{2}=$/.test(node.operator));
         if (node.operator === "=") this.#counted(node.left, node.right, scope);
         return;
@@ -94,8 +94,8 @@ export class ContentChanges {
   }
 
   /**
-   * `a[k] = a[k] + 1` reads the entry for nothing but its change, as `a[k] += 1` does. With `??` in place
-   * of `+` it would be a cache.
+   * Treats `a[k] = a[k] + 1` like `a[k] += 1`, so that the read does not make `a` count as a cache. With
+   * `??` instead of `+`, it would be a cache.
    */
   #counted(entry: unknown, value: AnyNode, scope: Scope): void {
     if (value.type !== "BinaryExpression") return;
@@ -109,7 +109,7 @@ export class ContentChanges {
     }
   }
 
-  /** An assignment; `keepsOld`: only where there is nothing yet. @returns as `#changeOf` */
+  /** Records an assignment, and returns the same as `#changeOf`. `keepsOld` marks a logical assignment. */
   #change(target: AnyNode, scope: Scope, keepsOld: boolean): string | undefined {
     if (target.type !== "MemberExpression") return undefined;
     const name = this.#changeOf(target.object, scope, undefined);
@@ -120,9 +120,9 @@ export class ContentChanges {
   }
 
   /**
-   * Notes a change of what a free name holds; what stands on the way to it is not read for itself.
+   * Records a mutation through a free variable. The member accesses on its path do not count as reads.
    *
-   * @returns the name; undefined if it is the function's own
+   * @returns the variable's name, or undefined if it is local
    */
   #changeOf(changed: AnyNode, scope: Scope, method: string | undefined): string | undefined {
     const path: string[] = [];
@@ -143,13 +143,13 @@ function methodOf(callee: AnyNode): string | undefined {
   return callee.property.type === "Identifier" ? callee.property.name : undefined;
 }
 
-/** What is added, multiplied and so on: of `(a ?? 0) + b * c` all four. */
+/** Flattens an expression into its operands: `(a ?? 0) + b * c` has four. */
 function operandsOf(node: AnyNode): AnyNode[] {
   const isInner = node.type === "BinaryExpression" || node.type === "LogicalExpression";
   return isInner ? [node.left, node.right].flatMap(operandsOf) : [node];
 }
 
-/** The same for expressions that are written the same, wherever they stand. */
+/** Serializes an expression without its position, for comparison. */
 const written = (what: unknown): string =>
   JSON.stringify(what, (key, value) =>
     key === "start" || key === "end" || typeof value === "bigint" ? undefined : value,

@@ -1,5 +1,5 @@
-// Decides how one function travels: as a name every process knows, as an export of a module, or
-// as text with what it captured. Of one that is sent again and again it may be known already.
+// Decides how to serialize a function: as a built-in name, as a module export, or as source with captured
+// values. Descriptions of frequently sent functions are reused.
 
 import { types } from "node:util";
 import { orElse } from "@acme/runtime/values";
@@ -21,7 +21,7 @@ import { moduleWarnings, sourceWarnings } from "./function-warnings.js";
 import { findReference, staticExport } from "./imports.js";
 import { sourceCode } from "./source-code.js";
 
-/** Gives what is described in place of the values that a function holds. */
+/** Replaces a function's captured values in its description, for example with snapshot copies. */
 type Keep = (values: readonly unknown[]) => readonly unknown[];
 
 /** Describes a function or class reached by `path`. */
@@ -60,7 +60,7 @@ export function describeFunction(
   return sendings.search()?.then(describe, describe) ?? describe();
 }
 
-/** The same with what `keep` gives in place of the values that the function holds. */
+/** Applies `keep` to the values in a description. */
 function keeping(description: Description, keep: Keep): Description {
   if (description.kind === "bound") {
     const [target, self, ...args] = keep([
@@ -82,7 +82,7 @@ interface Examining {
   readonly sendings: Sendings;
 }
 
-/** Asks V8, which takes some tenths of a millisecond. */
+/** Inspects the function through V8, which takes a few tenths of a millisecond. */
 function examine(
   target: object,
   path: readonly string[],
@@ -105,7 +105,7 @@ function examine(
   });
 }
 
-/** A function that is text in some script. */
+/** Describes a function whose source is in a script. */
 function describeScripted(
   target: object,
   reached: Reached,
@@ -115,7 +115,7 @@ function describeScripted(
   const choice = taskChoice(target);
   const goesByValue = choice === "value" || (choice === undefined && isByValueModule(located.url));
   const searched = goesByValue ? undefined : findReference(target, located);
-  // Variables may be assigned while the module is searched.
+  // Capture the variables now, because they may change during the asynchronous module search.
   const early = isPromise(searched) ? describeEarly(target, reached) : undefined;
   const keptEarly = early && keeping(early, keep);
   const version = optionsVersion();
@@ -131,11 +131,11 @@ function describeScripted(
   return described;
 }
 
-/** For a function that its module will hardly turn out to export. */
+/** Describes a function by value in advance, if its module is unlikely to export it. */
 function describeEarly(target: object, reached: Reached): Description | undefined {
   const { located } = reached;
   if (located.around.length === 0 || staticExport(located) !== undefined) return undefined;
-  // Should it be exported after all, nothing is wrong with it.
+  // Ignore errors, which do not matter if the function turns out to be exported.
   return orElse(() => describeSource(target, reached), undefined);
 }
 

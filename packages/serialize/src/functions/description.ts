@@ -1,6 +1,6 @@
-// How a function travels, and for how long that is known without asking V8 again: a program may send one
-// function thousands of times. That is so while its variables hold the same values. What these contain may
-// change, and is read each time. Whatever the text of the program leaves open counts as changing.
+// Defines function descriptions and caches them, because a program may send one function thousands of
+// times. A description is cached only if the source proves that the captured variables are never
+// reassigned. The contents of captured objects may still change, and are read on every send.
 import { getOrInsert } from "@acme/runtime/values";
 import type { BuiltinReference } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
@@ -13,7 +13,7 @@ import { assignedAnywhere, type CapturedValue, type Captures } from "./captures.
 import { optionsVersion } from "./function-options.js";
 import { isTooLarge } from "./recreated-constants.js";
 
-/** How a function travels. */
+/** How a function is serialized. */
 export type Description =
   | { readonly kind: "builtin"; readonly reference: BuiltinReference }
   | {
@@ -33,7 +33,7 @@ export type Description =
 
 const sendings = new WeakMap<object, Sendings>();
 
-/** Counts one more sending of a function, and gives what is known from the earlier ones. */
+/** Counts a send of the function, and returns its cache entry. */
 export function sendingsOf(target: object): Sendings {
   const known = sendings.get(target) ?? new Sendings(target);
   if (known.count === 0) sendings.set(target, known);
@@ -42,8 +42,8 @@ export function sendingsOf(target: object): Sendings {
 }
 
 /**
- * What is known of one function. It is examined all the same the first times, and now and then: what is
- * remarked about it depends on what the program has done meanwhile.
+ * The cache entry of a function. The function is still examined on the first few sends and periodically
+ * afterwards, because its warnings depend on what the program has done since.
  */
 export class Sendings {
   count = 0;
@@ -59,7 +59,7 @@ export class Sendings {
     return this.count > serializeLimits.fullExaminations;
   }
 
-  /** A description that still holds. */
+  /** Returns the cached description if it is still valid. */
   known(): Description | undefined {
     if (this.#kept === undefined) return undefined;
     const { description, name, version, atMs } = this.#kept;
@@ -69,7 +69,7 @@ export class Sendings {
     return values.some(({ value }) => isTooLarge(value)) ? undefined : description;
   }
 
-  /** It has just been examined. */
+  /** Records the result of an examination. */
   note(examined: Description): void {
     const description = this.#isOften ? lasting(examined) : undefined;
     const name = functionName(this.#target);
@@ -81,12 +81,12 @@ export class Sendings {
     };
   }
 
-  /** A search of its module to wait for: a loop that never waits would else begin one for each call. */
+  /** Returns the module search in progress, so that a synchronous loop does not start a search for each call. */
   search(): Promise<unknown> | undefined {
     return this.#isOften ? this.#search : undefined;
   }
 
-  /** Its module is being searched, and what it holds will be read only afterwards. */
+  /** Records a module search in progress. The function's captures are read only after it finishes. */
   noteSearch(search: Promise<unknown>): void {
     this.#search = search;
     const end = () => {
@@ -96,30 +96,30 @@ export class Sendings {
   }
 }
 
-/** What may be kept of a description; undefined if it may be another the next time. */
+/** Returns a cacheable form of the description, or undefined if it could change. */
 function lasting(description: Description): Description | undefined {
   if (description.kind !== "source") return description;
   const { captures, located } = description;
   if (captures.recreated.length > 0) return undefined;
   if (!captures.values.every((one) => isSteady(one, located))) return undefined;
-  // Scopes hold what all other variables had at this moment, which must be free to go.
+  // Drop the scopes, which would keep the values of unrelated variables alive.
   return { ...description, located: { ...located, scopes: [] } };
 }
 
-/** Not `Script` or `Global`, which other scripts can change, nor the object of a `with`. */
+/** Excludes `Script` and `Global` scopes, which other scripts can change, and `with` objects. */
 const ownScope = /^(Module|Closure|Block)/;
 
-/** Whether a function will always find this very value under that name. */
+/** Whether a captured variable will always hold this same value. */
 function isSteady({ name, value }: CapturedValue, located: LocatedFunction): boolean {
   const { around, scopes, script } = located;
   const [program] = around;
   const kind = findBinding(around, name)?.kind;
   const holder = scopes.find(({ variables }) => Object.hasOwn(variables, name));
-  // So does a variable look whose declaration is yet to run.
+  // An undefined value may mean that the declaration has not run yet.
   if (value === undefined || program === undefined || kind === undefined) return false;
   if (holder === undefined || !ownScope.test(holder.kind)) return false;
   if (kind === "const") return true;
-  // Outside of modules `arguments[0] = 1` may assign it.
+  // Outside ES modules, `arguments[0] = 1` can assign a parameter.
   if (kind === "parameter" && !script.isModule) return false;
   const { callsEval, declared } = declarationsIn(program);
   const ownDeclarations = kind === "var" || kind === "function" ? 1 : 0;
@@ -127,10 +127,10 @@ function isSteady({ name, value }: CapturedValue, located: LocatedFunction): boo
   return !callsEval && !isRedeclared && !assignedAnywhere(program).has(name);
 }
 
-/** What can give a variable another value without an assignment in the text. */
+/** Constructs that can change a variable without a visible assignment. */
 interface Declarations {
   callsEval: boolean;
-  /** How often `var` or `function` gives each name a value; in a loop more than once. */
+  /** How often `var` or `function` declares each name. A declaration in a loop counts twice. */
   readonly declared: Map<string, number>;
 }
 

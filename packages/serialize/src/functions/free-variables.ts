@@ -1,6 +1,5 @@
-// Finds what the text of one function needs from outside: names it uses that are declared outside of it,
-// and everything else that decides whether it can stand alone. By syntax and JavaScript's rules of scope;
-// what the names stand for is not known here.
+// Finds a function's free variables and its other uses of the surrounding code, such as `this`, `super` and
+// `import.meta`. The analysis uses only syntax and JavaScript's scoping rules.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   type AnyNode,
@@ -17,13 +16,13 @@ import {
 } from "../inspect/syntax.js";
 import { type ContentChange, ContentChanges } from "./content-changes.js";
 
-/** A part of the text. */
+/** A range of source text. */
 export interface Range {
   readonly start: number;
   readonly end: number;
 }
 
-/** One place where a free name stands. */
+/** One occurrence of a free name. */
 interface NameUse extends Range {
   /** True for `{ name }`, which is key and value at once. */
   readonly shorthand: boolean;
@@ -68,14 +67,14 @@ class Scope {
   }
 }
 
-/** What holds at a place of the walk. */
+/** The state at one point of the syntax tree walk. */
 interface Context {
   readonly scope: Scope;
   /**
    * Inside a non-arrow function or a class member, where `this` and `arguments` have their own meaning.
    */
   readonly ownThis: boolean;
-  /** Directly in the root function, not in a non-arrow function below it. */
+  /** Whether `this` refers to the root function's receiver. */
   readonly rootThis: boolean;
   readonly inClass: boolean;
   readonly inWith: boolean;
@@ -88,21 +87,21 @@ type Member = Extract<AnyNode, { type: "MemberExpression" }>;
 
 const viteImport = "__vite_ssr_dynamic_import__";
 
-/** What the text of a function needs from outside; filled by a walk over all its nodes. */
+/** A function's uses of the surrounding code, collected by walking its syntax tree. */
 export class FreeVariables {
   /** Free names in order of first use. */
   readonly names = new Set<string>();
-  /** Where free names stand in the text. */
+  /** The occurrences of each free name. */
   readonly uses = new Map<string, NameUse[]>();
   /** Free names that are assigned. */
   readonly assigned = new Set<string>();
-  /** For a class: free names needed while it is evaluated, not only when it is used. */
+  /** The free names that a class needs while its definition is evaluated. */
   readonly eager = new Set<string>();
   /** Private names of a class around the function. */
   readonly privateNames = new Set<string>();
-  /** Where `import.meta` stands. */
+  /** The occurrences of `import.meta`. */
   readonly importMeta: Range[] = [];
-  /** Where `this` stands that is the one of the code around an arrow function. */
+  /** The occurrences of `this` that an arrow function inherits from the surrounding code. */
   readonly outerThis: Range[] = [];
   /** Literal specifiers given to import() or vite's replacement of it. */
   readonly dynamicImports: DynamicImport[] = [];
@@ -127,12 +126,12 @@ export class FreeVariables {
     return new Set([...this.names].filter((name) => !this.#plainUses.has(name)));
   }
 
-  /** For free names of which only properties are used: those properties. */
+  /** The accessed properties of each free name that is used only for property access. */
   get members(): ReadonlyMap<string, ReadonlySet<string>> {
     return new Map([...this.#members].filter(([name]) => !this.#wholeUses.has(name)));
   }
 
-  /** Free names whose content is changed and not read back, as a cache is. */
+  /** Free names whose content is mutated but never read back, which excludes caches. */
   get changed(): ReadonlyMap<string, readonly ContentChange[]> {
     return this.#content.lost(this.uses);
   }
@@ -343,7 +342,7 @@ export class FreeVariables {
     const scope = new Scope(context.scope);
     if (node.id) scope.names.set(node.id.name, { kind: "class", node });
     const outer = { ...context, scope, strict: true };
-    // What the class itself extends is captured as the parent it has, not as an expression.
+    // Skip the root's `extends` expression, because its parent class is captured as a value.
     if (node !== this.#root) this.walk(node.superClass, outer);
     for (const member of node.body.body) {
       if (member.type !== "StaticBlock" && member.key.type === "PrivateIdentifier") {
@@ -365,7 +364,7 @@ export class FreeVariables {
     }
   }
 
-  /** Walks an assignment target: its names are uses that assign. */
+  /** Walks an assignment target, recording its names as used and assigned. */
   #target(pattern: AnyNode, context: Context): void {
     this.#pattern(pattern, context, (target) => {
       if (!context.scope.declares(target.name)) this.assigned.add(target.name);
@@ -373,7 +372,7 @@ export class FreeVariables {
     });
   }
 
-  /** Walks the defaults and computed keys of a pattern; names that it declares are no uses. */
+  /** Walks a pattern's defaults and computed keys. The names that it declares do not count as uses. */
   #pattern(
     pattern: AnyNode | null | undefined,
     context: Context,
@@ -424,7 +423,7 @@ export class FreeVariables {
     this.names.add(name);
     addTo(this.uses, name, { start, end, shorthand: this.#shorthands.has(node) });
     if (how !== "member") this.#wholeUses.add(name);
-    // Inside `with`, the name may be a property; if nothing declares it, that is what it is.
+    // Inside `with`, an undeclared name is assumed to be a property of the object.
     if (how !== "typeof" && !context.inWith) this.#plainUses.add(name);
     if (context.eager) this.eager.add(name);
   }

@@ -1,5 +1,5 @@
-// What users said about how their functions travel; kept beside the functions, not on them.
-// Only remembers: what follows for a function is decided where it is described.
+// Records the user's choices of how to serialize functions, without modifying the functions. describe.ts
+// applies these choices.
 import { pathToFileURL } from "node:url";
 import { expectKind, wrongArgument } from "@acme/protocol";
 import { importUrl } from "../modules/native-import.js";
@@ -7,7 +7,7 @@ import { scriptUrl } from "../modules/specifiers.js";
 
 /** How a function is to be sent. */
 export type TaskOptions = {
-  /** `reference`: import it from its module or fail. `value`: send text and captured values. */
+  /** With `reference`, workers must import the function. With `value`, its source and captured values are sent. */
   readonly by: "reference" | "value";
 };
 
@@ -17,7 +17,7 @@ const factories = new WeakMap<object, () => unknown>();
 const byValue: string[] = [];
 let version = 0;
 
-/** Changes whenever users said something new about how functions travel. */
+/** Returns a counter that changes with the serialization options, for invalidating caches. */
 export function optionsVersion(): number {
   return version;
 }
@@ -46,7 +46,7 @@ export function task<F extends (...args: never[]) => unknown>(fn: F, options: Ta
   return fn;
 }
 
-/** What `task` said about a function. */
+/** Returns the mode that `task()` set for a function. */
 export function taskChoice(target: object): TaskOptions["by"] | undefined {
   return marked.get(target);
 }
@@ -68,7 +68,7 @@ export function registerByValue(module: URL | string): void {
   byValue.push(text.startsWith("file:") ? text : pathToFileURL(text).href);
 }
 
-/** True for scripts under a place given to `registerByValue`. */
+/** Whether a script is covered by `registerByValue`. */
 export function isByValueModule(url: string): boolean {
   const full = scriptUrl(url);
   return byValue.some((prefix) => full === prefix || full.startsWith(asFolder(prefix)));
@@ -108,16 +108,16 @@ export function importFunction(
 }
 
 /**
- * Says of functions that their module exports them under these names, which is otherwise found out by
- * reading its whole text. For packages that send functions of their own.
+ * Declares a module's exported functions, so that serialization need not search the module. Intended for
+ * packages that send their own functions.
  *
- * @param url - `import.meta.url` of that module
+ * @param url - the module's `import.meta.url`
  */
 export function exportsOf(url: string, functions: Readonly<Record<string, object>>): void {
   for (const [name, fn] of Object.entries(functions)) named.set(fn, { url, name });
 }
 
-/** What `importFunction` or `exportsOf` named. */
+/** Returns the module and export name recorded by `importFunction` or `exportsOf`. */
 export function importedName(
   target: object,
 ): { readonly url: string; readonly name: string } | undefined {

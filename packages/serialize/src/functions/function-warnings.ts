@@ -1,7 +1,6 @@
-// What a user should know about a function that travels, though it does travel: it assigns or fills
-// what stays a copy elsewhere, reads what others do not have, or uses modules that this program has
-// changed since they were loaded. Of those it is known what their text tells, as `let rate = 1` or
-// `config.rate = 500`; computed values are taken for unchanged.
+// Warns about functions that can be serialized but may behave differently on a worker: they mutate captured
+// variables, read user-defined globals, or use module state that has changed since loading. Changes are
+// detected against literal initialisers such as `let rate = 1`; computed values are assumed unchanged.
 
 import { readFileSync } from "node:fs";
 import { isPlainObject, orElse } from "@acme/runtime/values";
@@ -28,14 +27,14 @@ import { freeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
 import type { SourceCode } from "./source-code.js";
 
-/** A remark about the function at a place. */
+/** Creates a warning that includes the function's location. */
 export const remark = (
   code: FunctionWarning["code"],
   { location }: LocatedFunction,
   text: string,
 ): FunctionWarning => ({ code, message: `the function at ${location} ${text}`, location });
 
-/** All remarks about a function that goes by value. */
+/** Returns the warnings for a function sent by value. */
 export function sourceWarnings(located: LocatedFunction, code: SourceCode): FunctionWarning[] {
   const { free, captures } = code;
   const warnings = moduleWarnings(located, false);
@@ -64,11 +63,11 @@ export function sourceWarnings(located: LocatedFunction, code: SourceCode): Func
   return warnings;
 }
 
-/** What is changed, in the user's word; undefined if it is none of the things that programs fill. */
+/** Names the mutated value's type for a message. Undefined unless it is a collection or plain object. */
 function changedKind(value: unknown, changes: readonly ContentChange[]): string | undefined {
   const isReal = changes.some(({ path, method }) => {
     const at = path.reduce((from, key) => Object(from)[key] as unknown, value);
-    // Of a list of lists any entry tells: which one is meant is known only when it runs.
+    // A computed key is known only at run time, so assume that the mutation is real.
     if (path.includes("")) return true;
     return method === undefined ? isFilled(at) : isCollection(at) && method in (at as object);
   });
@@ -82,7 +81,7 @@ const isCollection = (value: unknown): boolean =>
 
 const isFilled = (value: unknown): boolean => isCollection(value) || isPlainObject(value);
 
-/** What a function defines itself, as `globalThis.cache ??= new Map()` does, it has everywhere. */
+/** Lists the user-defined globals that a function reads, except any it assigns, as in `globalThis.cache ??= …`. */
 function missingGlobals({ free: { members }, record }: SourceCode): string[] {
   const read = ["globalThis", "global"].flatMap((name) => [...(members.get(name) ?? [])]);
   return read.filter((name) => {
@@ -92,10 +91,10 @@ function missingGlobals({ free: { members }, record }: SourceCode): string[] {
 }
 
 /**
- * Remarks about what a function uses, itself or through functions that it calls by name, and what the
- * program has changed in modules that workers import anew.
+ * Warns about module variables that the program has changed, but that workers will import with their
+ * initial values. Follows the functions that this function calls by name.
  *
- * @param isImported - the function comes from its module on workers, and brings no variables along
+ * @param isImported - whether the function is sent by reference, and so carries no variables
  */
 export function moduleWarnings(located: LocatedFunction, isImported: boolean): FunctionWarning[] {
   const { url, around, scopes } = located;
@@ -115,25 +114,25 @@ export function moduleWarnings(located: LocatedFunction, isImported: boolean): F
 
 const ownPackages = new URL("../../../", import.meta.url).href;
 
-/** Modules of packages keep what they are for themselves; every map sends a function of ours. */
+/** Installed packages manage their own state and are skipped. This includes acme, whose functions every map sends. */
 const isInstalled = (url: string): boolean =>
   url.includes("/node_modules/") || (url.startsWith(ownPackages) && url.includes("/dist/bundle/"));
 
-/** A module as functions in it see it. */
+/** A module's syntax tree and run-time scopes. */
 interface ModuleView {
   readonly program: Program;
   readonly url: string;
   readonly scopes: readonly FunctionScope[];
-  /** Workers import it: functions bring none of its variables along. */
+  /** Whether workers import the module, in which case its variables are not sent. */
   readonly isImported: boolean;
 }
 
-/** A variable of a module that is used. */
+/** A module variable that the function uses. */
 interface Use {
   readonly program: Program;
   readonly name: string;
   readonly value: unknown;
-  /** What is used of it, if not all. */
+  /** The properties used, or undefined if the whole value is used. */
   fields: ReadonlySet<string> | undefined;
 }
 
@@ -177,14 +176,14 @@ class ChangeSearch {
     }
   }
 
-  /** What functions write themselves is a cache or a counter, which each worker has of its own. */
+  /** Lists the changed variables. Variables that the functions write themselves count as per-worker caches. */
   changed(): string[] {
     const uses = [...this.#uses].filter(([key, use]) => !this.#written.has(key) && isChanged(use));
     return uses.map(([, { name }]) => name);
   }
 }
 
-/** The module that an imported name is declared in, if it is one of the program's own. */
+/** Returns the module that declares an imported name, if it is one of the user's files. */
 function homeOf({ specifier, path: [name, ...below] }: ImportRecord) {
   const path = filePath(specifier);
   if (path === undefined || name === undefined || below.length > 0) return undefined;
@@ -214,7 +213,7 @@ function isChanged({ program, name, value, fields }: Use): boolean {
   return value !== undefined && assignedByFunctions(program).has(name);
 }
 
-/** True where a value is not what this literal gives; what is no literal is not judged. */
+/** Whether a value differs from its literal initialiser. False for any other kind of initialiser. */
 function differs(node: AnyNode, value: unknown, fields?: ReadonlySet<string>): boolean {
   if (node.type === "Literal") return !("regex" in node) && node.value !== value;
   if (node.type !== "ObjectExpression" || typeof value !== "object" || value === null) return false;

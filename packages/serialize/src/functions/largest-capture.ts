@@ -1,20 +1,19 @@
-// Finds the variable that holds most of what a function takes along, so that a message can name it. Sizes
-// are estimates, good enough to compare. Must not know how values are encoded.
+// Estimates which captured variable contributes most to a function's size, so that a message can name it.
 import { types } from "node:util";
 import { functionName } from "../inspect/inspector.js";
 import { serializeLimits } from "../limits.js";
 import type { WrittenFunction } from "./write-functions.js";
 
 interface LargestCapture {
-  /** Of the function that captured it. */
+  /** The description of the function that captured the variable. */
   readonly description: WrittenFunction["description"];
-  /** Such as `'table'`, or `'table' of function 'lookUp'`. */
+  /** The variable's label, such as `'table'` or `'table' of function 'lookUp'`. */
   readonly text: string;
 }
 
 /**
- * @param functions - the task, then those that it takes along
- * @returns undefined if no variable holds a good part of `bytes`, as with bound arguments
+ * @param functions - the task function, followed by the functions that it captures
+ * @returns undefined if no variable accounts for a large share of `bytes`, as with bound arguments
  */
 export function largestCapture(
   functions: readonly WrittenFunction[],
@@ -36,7 +35,10 @@ export function largestCapture(
   return largest;
 }
 
-/** Runs no getter. Functions have entries of their own; what is in `seen` was counted already. */
+/**
+ * Estimates a value's size without running getters. Skips objects in `seen`, and functions, which count
+ * separately.
+ */
 function estimatedBytes(root: unknown, seen: Set<unknown>): number {
   let bytes = 0;
   const open = [root];

@@ -1,5 +1,5 @@
-// Packs one task function: the same document a value would become, with a hash to know it by.
-// How a function is described and written is left to write-functions.ts; sending it, to others.
+// Packs a task function into the same document format as a value, with a hash that identifies it.
+// write-functions.ts writes the entries for the functions.
 import { isAcmeError } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
 import { codePlace, functionName } from "../inspect/inspector.js";
@@ -22,22 +22,22 @@ import {
   writeModules,
 } from "./write-functions.js";
 
-/** How a packed function is found again: imported, rebuilt from text, or known everywhere. */
+/** How the receiver obtains a function: by importing it, rebuilding it from source, or looking up a built-in. */
 export type PackedKind = "reference" | "value" | "builtin";
 
-/** A function ready to travel. */
+/** A serialized function. */
 export interface PackedFunction {
   /** SHA-256 of the frames in hexadecimal; the same for the same function in every process. */
   readonly hash: string;
   readonly name: string;
   readonly kind: PackedKind;
   readonly frames: readonly Uint8Array[];
-  /** Keys of remote values (futures) among what it captured. */
+  /** The keys of captured futures. */
   readonly refs: readonly string[];
   readonly warnings: readonly FunctionWarning[];
 }
 
-/** What packing may be told. */
+/** Options for packing a function. */
 export type PackOptions = Omit<EncodeOptions, "isResult">;
 
 /** A packed function and the parts it was made of. */
@@ -47,13 +47,13 @@ interface PackedParts {
 }
 
 /**
- * Packs a function for other processes: by reference when a module exports it, by value, with
- * everything it captured, when it is a closure or belongs to the main module. Objects and variables
- * stay shared within one packed function.
+ * Packs a function for other processes. An exported function is sent by reference. A closure, or a function
+ * of the main module, is sent by value with everything that it captures. Objects and variables stay shared
+ * within one packed function.
  *
  * @param fn - any function that is not a class
  * @param options - how captured futures are recognised
- * @throws FunctionShipError naming what cannot travel, where it was reached and what to do
+ * @throws FunctionShipError that names the unserializable value, its path and a remedy
  * @example
  * ```ts
  * const offset = 10;
@@ -70,8 +70,8 @@ export async function packFunction(
 }
 
 /**
- * Packs a function and keeps what its report is made of. Without a pause wherever possible: what was
- * captured may change as soon as others run, and a loop that never waits should find the packing again.
+ * Packs a function, and returns the parts needed for its report. It avoids yielding where possible, because
+ * captured values could change, and so that a synchronous loop finds the cached result.
  */
 async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts> {
   refuseUncallable(fn);
@@ -88,7 +88,7 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
   const first = functions[0]?.description;
   const kind: PackedKind =
     first?.kind === "builtin" || first?.kind === "reference" ? first.kind : "value";
-  // Only of the task itself: methods that it calls on objects get their `this` as always.
+  // Warn only about the task function. Methods that it calls receive `this` normally.
   if (first?.kind === "source" && first.record.usesThis) {
     warnings.push(remark("USES_THIS", first.located, "uses 'this', which is undefined in a task"));
   }
@@ -151,17 +151,17 @@ function sizeWarning(
   return { code: "LARGE_CAPTURE", message, location };
 }
 
-/** A packing of a function of which nothing can have changed since. */
+/** A cached packing of a stateless function. */
 interface Earlier {
   readonly packed: PackedFunction;
   readonly version: number;
 }
 
 const ofFunctions = new WeakMap<object, Earlier>();
-/** Closures that captured nothing are alike wherever their code is the same. */
+/** Packings by source location. Closures that capture nothing are equal if they share their code. */
 const ofCode = new LruMap<string, Earlier>(serializeLimits.packedCode);
 
-/** An earlier packing that still holds; the same object each time. */
+/** Returns the cached packing if it is still valid. The same object is returned each time. */
 export function packedBefore(fn: unknown): PackedFunction | undefined {
   if (typeof fn !== "function") return undefined;
   const known = ofFunctions.get(fn) ?? ofSameCode(fn);
@@ -169,7 +169,7 @@ export function packedBefore(fn: unknown): PackedFunction | undefined {
   return known.packed.kind === "value" && hasOwnState(fn) ? undefined : known.packed;
 }
 
-/** Keeps a packing that will be the same each time. */
+/** Caches the packing if the function is stateless. */
 function rememberPacked(fn: object, { packed, functions }: PackedParts): void {
   const [only] = functions;
   if (only === undefined || !isWithoutState(functions)) return;
@@ -185,30 +185,33 @@ function ofSameCode(fn: object): Earlier | undefined {
   return code === undefined ? undefined : ofCode.get(code);
 }
 
-/** What users said of one closure holds for no other; names may be computed. */
+/**
+ * Returns the key for `ofCode`, which includes the possibly computed name. Closures marked by `task()` get
+ * no key.
+ */
 function codeOf(fn: object): string | undefined {
   if (taskChoice(fn) !== undefined) return undefined;
   const place = codePlace(fn);
   return place === undefined ? undefined : `${place} ${functionName(fn)}`;
 }
 
-/** How one function, the task itself or one it captured, travels. */
+/** How the task function, or a function that it captures, is serialized. */
 export interface FunctionPart {
   readonly name: string;
   readonly kind: PackedKind;
   /** `file:line:column`, the module's URL, or the global's name. */
   readonly where: string;
-  /** What it imports in the other process. */
+  /** The imports that the receiver must load. */
   readonly imports: readonly string[];
   /** Captured variables by name, with the kind of value each holds. */
   readonly captures: readonly { readonly name: string; readonly holds: string }[];
 }
 
-/** How a function would travel; made by `explainFunction`. */
+/** The result of `explainFunction`. */
 export interface FunctionReport extends Omit<PackedFunction, "frames" | "refs"> {
   /** Bytes that are sent to each worker once. */
   readonly bytes: number;
-  /** The function, then the functions and classes it takes along. */
+  /** The function, followed by the functions and classes that it captures. */
   readonly parts: readonly FunctionPart[];
 }
 

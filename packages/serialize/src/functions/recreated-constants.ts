@@ -1,6 +1,5 @@
-// Constants that another process makes again from their initialisers, since they cannot be copied:
-// functions of node's own, and whole libraries, of which an instance may hold tens of thousands of
-// functions. It must not know how an initialiser travels.
+// Identifies constants that cannot be copied, and that the receiver recreates from their initialisers:
+// functions created by Node itself, and library instances, which may hold tens of thousands of functions.
 import { builtinReference } from "../inspect/builtins.js";
 import { cannotBeSent, isPlatformCode, type Reached } from "../inspect/located-function.js";
 import { type AnyNode, childrenOf, type Declaration } from "../inspect/syntax.js";
@@ -11,7 +10,7 @@ import { importedName, perWorkerFactory } from "./function-options.js";
 const tooLarge = new WeakSet<object>();
 let searches = 0;
 
-/** For another try after a function took too many others along: finds what holds them. */
+/** Runs `work` with detection of large libraries enabled. Used to retry after too many functions were captured. */
 export async function findingLarge<T>(work: () => Promise<T>): Promise<T> {
   searches += 1;
   try {
@@ -21,7 +20,7 @@ export async function findingLarge<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-/** What a constant is made from, if it is to be made again. */
+/** Returns a constant's initialiser if the constant must be recreated. */
 export function recreatedFrom(
   value: unknown,
   binding: Declaration | undefined,
@@ -33,14 +32,14 @@ export function recreatedFrom(
   return isMadeByPlatform(value) || isTooLarge(value) ? init : undefined;
 }
 
-/** A function made by node itself, as promisify does. */
+/** Whether Node itself created the function, as `promisify` does. */
 function isMadeByPlatform(value: unknown): boolean {
   if (typeof value !== "function" || builtinReference(value) !== undefined) return false;
   if (importedName(value) !== undefined || perWorkerFactory(value) !== undefined) return false;
   return isPlatformCode(value);
 }
 
-/** True for a value that holds more functions than are copied. */
+/** Whether a value holds too many functions to copy. */
 export function isTooLarge(value: unknown): boolean {
   if (!isHolder(value)) return false;
   if (searches > 0 && !tooLarge.has(value) && holdsTooMany(value)) tooLarge.add(value);
@@ -54,7 +53,7 @@ const isHolder = (value: unknown): value is object =>
 function holdsTooMany(root: object): boolean {
   const seen = new Set<object>([root]);
   let functions = 0;
-  // A set may grow while it is gone through.
+  // The iteration also visits entries added during the loop.
   for (const holder of seen) {
     if (typeof holder === "function") functions += 1;
     if (functions > serializeLimits.capturedFunctions) return true;
@@ -63,14 +62,14 @@ function holdsTooMany(root: object): boolean {
         const value: unknown = Reflect.get(holder, key);
         if (isHolder(value)) seen.add(value);
       } catch {
-        // A getter that throws holds nothing.
+        // Ignore getters that throw.
       }
     }
   }
   return false;
 }
 
-/** Made again a library that the program has changed would be another one than here. */
+/** Throws if the program may have modified a library instance, because recreating it would lose the changes. */
 export function refuseChanged(name: string, { start, end }: AnyNode, reached: Reached): void {
   const { around, script } = reached.located;
   if (around[0] !== undefined && !isChanged(around[0], name)) return;
@@ -88,8 +87,8 @@ export function refuseChanged(name: string, { start, end }: AnyNode, reached: Re
 const changed = new WeakMap<AnyNode, Map<string, boolean>>();
 
 /**
- * True if the program may have changed what a constant holds since it was made: by a call for its
- * effect, as `math.import(...)`, by an assignment, or in a function that was given all of it.
+ * Whether the program may have mutated a constant: by a call whose result is unused, such as
+ * `math.import(...)`, by an assignment, or by passing it to a function.
  */
 function isChanged(program: AnyNode, name: string): boolean {
   const known = changed.get(program) ?? new Map<string, boolean>();

@@ -1,5 +1,6 @@
-// Turns the text of a function into an expression that makes the function again elsewhere, and
-// refuses what cannot stand alone. Text keeps its length wherever it can: columns in stacks stay true.
+// Rewrites a function's source as an expression that another process can evaluate, and rejects functions
+// that cannot stand alone. Replacements keep their length where possible, so that columns in stack traces
+// stay correct.
 import { lexicalThis } from "../inspect/inspector.js";
 import {
   cannotBeSent,
@@ -22,19 +23,19 @@ import { type SourceRecord, shippedNames } from "../values/document.js";
 import { type CapturedValue, type Captures, resolveCaptures } from "./captures.js";
 import { type FreeVariables, freeVariables, type Range } from "./free-variables.js";
 
-/** A function as text that can be evaluated elsewhere, and what it takes along. */
+/** A function's rewritten source and its captures. */
 export interface SourceCode {
   readonly record: SourceRecord;
   readonly free: FreeVariables;
-  /** What the free names stand for. */
+  /** The resolved free variables. */
   readonly captures: Captures;
 }
 
 /**
- * Understands a function's text; throws the error of what cannot leave its surroundings.
+ * Analyses and rewrites a function's source. Throws if the function cannot be separated from its context.
  *
- * @param name - of the function
- * @param fn - the function itself, if there is one with this text
+ * @param name - the function's name
+ * @param fn - the function object, if one exists for this source
  */
 export function sourceCode(reached: Reached, name: string, fn?: object): SourceCode {
   const { located } = reached;
@@ -118,7 +119,7 @@ function refuseSurroundings(reached: Reached, parsed: ParsedFunction, free: Free
   }
 }
 
-/** What `this` is around an arrow function travels like a variable that it captured. */
+/** Captures an arrow function's lexical `this` like a variable. */
 function capturedThis(reached: Reached, node: AnyNode, fn: object | undefined): CapturedValue {
   const found = fn !== undefined && isFunction(node) ? lexicalThis(fn, node) : undefined;
   if (found !== undefined && found.self !== globalThis) {
@@ -132,7 +133,7 @@ function capturedThis(reached: Reached, node: AnyNode, fn: object | undefined): 
   throw cannotBeSent(reached, "LEXICAL_THIS", what, hint);
 }
 
-/** As long as `this`, so that columns in stacks stay true. */
+/** Returns an unused name of the same length as `this`, to preserve columns in stack traces. */
 function unusedName(text: string): string {
   for (let i = 0; i < 1000; i++) {
     const name = `$${i.toString(36).padStart(3, "t")}`;
@@ -141,7 +142,7 @@ function unusedName(text: string): string {
   return "acme__this";
 }
 
-/** Where a class says what it extends; `extends null` stays as it is. */
+/** Returns the range of a class's `extends` expression, unless it is `null`. */
 function heritage(node: AnyNode): Range | undefined {
   const superClass = isClass(node) ? node.superClass : undefined;
   const isNull = superClass?.type === "Literal" && superClass.value === null;
@@ -154,7 +155,7 @@ interface Replacement extends Range {
 
 const replacement = ({ start, end }: Range, text: string): Replacement => ({ start, end, text });
 
-// TypeScript and vite let specifiers mean files that node would not find; those are written out.
+// Replaces specifiers that only TypeScript or vite could resolve with their resolved form.
 function resolvedImports({ url }: LocatedFunction, free: FreeVariables): Replacement[] {
   return free.dynamicImports.flatMap((range) => {
     const { specifier } = range;
@@ -164,7 +165,7 @@ function resolvedImports({ url }: LocatedFunction, free: FreeVariables): Replace
   });
 }
 
-// A variable that functions share is a property of an object that they all hold.
+// Rewrites each use of a shared variable as a property access on its holder.
 function sharedUses(captures: Captures, free: FreeVariables): Replacement[] {
   const names = captures.values.filter(({ shared }) => shared).map(({ name }) => name);
   return names.flatMap((name) =>
@@ -175,7 +176,7 @@ function sharedUses(captures: Captures, free: FreeVariables): Replacement[] {
   );
 }
 
-/** Without what lies inside of a range that is replaced itself. */
+/** Drops the replacements inside a range that is itself replaced. */
 function outsideOf(
   range: Range | undefined,
   replacements: readonly Replacement[],
@@ -184,8 +185,8 @@ function outsideOf(
   return replacements.filter(({ start }) => start <= range.start || start >= range.end);
 }
 
-// From the end, so that offsets stay true; where white space goes in front of a replacement, the
-// replacement comes first for the same reason.
+// Applies replacements from the end, so that offsets stay valid. For the same reason, a replacement is
+// applied before whitespace that is inserted at its start.
 function replaced(text: string, offset: number, replacements: readonly Replacement[]): string {
   let result = text;
   const ordered = [...replacements].sort((a, b) => b.start - a.start || b.end - a.end);
@@ -196,7 +197,7 @@ function replaced(text: string, offset: number, replacements: readonly Replaceme
   return result;
 }
 
-/** The text with what makes an expression of it: methods need an object or a class around them. */
+/** Wraps the source to form an expression. A method needs an enclosing object or class. */
 function wrapped(
   parsed: ParsedFunction,
   text: string,
@@ -209,7 +210,7 @@ function wrapped(
     const name = node.type === "Identifier" ? node.name : node.type === "Literal" ? node.value : "";
     return { before, text, after: `${after}[${JSON.stringify(String(name))}]` };
   }
-  // A computed key is an expression of its own; the function's name is restored afterwards.
+  // Replace a computed key, which may depend on outside variables. The function's name is restored later.
   const opening = text.lastIndexOf("[", node.start - parsed.offset);
   const closing = text.indexOf("]", node.end - parsed.offset) + 1;
   const key = '"m"'.padEnd(Math.max(3, closing - opening));
@@ -223,9 +224,9 @@ function wrapped(
 const maxPadding = 200;
 
 /**
- * Loaders such as tsx put a whole module on one line. This white space brings the text of a function
- * back to its original lines, so that stacks in the other process name the line the author wrote. It is
- * added only where the grammar ignores it.
+ * Returns whitespace insertions that restore a function's original line numbers for stack traces, because
+ * loaders such as tsx put a whole module on one line. Whitespace is inserted only where the grammar ignores
+ * it.
  */
 function originalLines(located: LocatedFunction, parsed: ParsedFunction): Replacement[] {
   const { script, text, place } = located;

@@ -1,5 +1,5 @@
-// Edits packed values that were stored on disk, without loading them: for a project that has moved,
-// and for modules that have been edited since. Does not know who stores them.
+// Edits stored packed values without loading their code, for projects that have moved and modules that have
+// been edited.
 import { ourModuleDefining, urlHere } from "../modules/installed-here.js";
 import { firstSeenHash, withoutOurVersion } from "../modules/versions.js";
 import {
@@ -16,7 +16,7 @@ type Frames = readonly Uint8Array[];
 type Node = readonly unknown[];
 
 /**
- * The same packed value with each text replaced, the URLs of its modules included.
+ * Applies `replace` to every string in a packed value, including module URLs.
  *
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
@@ -44,7 +44,7 @@ export function mapTexts(frames: Frames, replace: (text: string) => string): Fra
 }
 
 /**
- * The same packed function, asking for its modules as they are now.
+ * Returns a copy of a packed function that expects the current versions of its modules.
  *
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
@@ -75,7 +75,7 @@ export function withCurrentModules(frames: Frames): Frames {
 }
 
 /**
- * Whether a packed function carries code as text, which no edit of a file changes.
+ * Whether a packed function embeds source text, which is unaffected by edits to files.
  *
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
@@ -89,7 +89,7 @@ export function holdsSourceText(frames: Frames): boolean {
   return document.functions.some((at) => (document.table[at] as Node)[1] === tag.source);
 }
 
-/** A stored value with its paths moved, and its needs of acme met by the release that the module `from` sees. */
+/** Rewrites a stored value's paths with `move`, and points its acme imports at the release that `from` resolves. */
 export function relocate(stored: Frames, from: string, move?: (text: string) => string): Frames {
   const frames = move === undefined ? stored : mapTexts(stored, move);
   const document = unpackDocument(frames[0]);
@@ -106,11 +106,11 @@ export function relocate(stored: Frames, from: string, move?: (text: string) => 
 }
 
 /**
- * The first bound argument of a packed function, as a packed value. The function is not loaded, so
- * its module may be gone or of another version.
+ * Extracts the bound argument of a packed function as a packed value. The function is not loaded, so its
+ * module may be missing or changed.
  *
- * @param exported - the name under which the function that was bound is exported
- * @returns undefined if the frames hold another function
+ * @param exported - the export name of the function that was bound
+ * @returns undefined if the frames hold a different function
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
  * ```ts

@@ -1,6 +1,6 @@
-// Writes the table entries of all functions a walk has met. Their captured values go through the
-// same walk, which may meet more functions, until none is pending. Notes as well which modules they need
-// and which versions of them this process has, so that nobody takes another version for the same.
+// Writes a table entry for each function that the encoder has found. Encoding their captured values may
+// find more functions, so this repeats until none is pending. It also records the versions of the needed
+// modules, so that the receiver can detect a mismatch.
 import { isObjectPrototype } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -31,19 +31,19 @@ import { describeFunction } from "./describe.js";
 import type { Description } from "./description.js";
 import { sourceCode } from "./source-code.js";
 
-/** What writing a value may be told. */
+/** Options for encoding a value. */
 export interface EncodeOptions extends WalkOptions {
-  /** Functions travel with what they had captured when this was taken. */
+  /** If given, functions are sent with the captured values recorded in this snapshot. */
   readonly snapshot?: TakenFunctions | undefined;
 }
 
-/** Values and functions as they were at one moment. */
+/** The parts of a snapshot that the encoder uses. */
 interface TakenFunctions extends NonNullable<WalkOptions["snapshot"]> {
-  /** Undefined if the function was not met then, or could not be described. */
+  /** Returns undefined if the function is not in the snapshot or could not be described. */
   descriptionOf(target: object): MaybePromise<Description | undefined>;
 }
 
-/** One function a document carries. */
+/** A function written to a document. */
 export interface WrittenFunction {
   readonly target: object;
   readonly description: Description;
@@ -55,9 +55,9 @@ interface WrittenFunctions {
 }
 
 interface WriteOptions extends Pick<EncodeOptions, "snapshot"> {
-  /** Classes and per-worker values get an identity that holds across documents, unless this is false. */
+  /** Whether classes and per-worker values get an identity that is stable across documents. Default true. */
   readonly identify?: boolean;
-  /** What is known of functions met before in the same batch, or is being found out. */
+  /** Finished and pending descriptions, shared by the values of a batch. */
   readonly memo?: Map<object, MaybePromise<Description>>;
 }
 
@@ -86,7 +86,7 @@ export function writeFunctions(
       identify ? withIdentity(target, plain, { snapshot, path }) : plain,
     );
   };
-  // A loop and not a chain: the functions of one document may be thousands.
+  // Iterate instead of recursing, because a document may have thousands of functions.
   const goOn = (): MaybePromise<WrittenFunctions> => {
     for (let next = encoder.pending.shift(); next !== undefined; next = encoder.pending.shift()) {
       const described = describe(next);
@@ -103,7 +103,7 @@ export function writeFunctions(
   return goOn();
 }
 
-/** True when no captured value is part of what was packed: one function alone, by any way. */
+/** Whether the packed value is a single function with no captured values or properties. */
 export function isWithoutState(functions: readonly WrittenFunction[]): boolean {
   const [only] = functions;
   if (functions.length !== 1 || only === undefined) return false;
@@ -114,7 +114,7 @@ export function isWithoutState(functions: readonly WrittenFunction[]): boolean {
   return values.length === 0 && recreated.length === 0;
 }
 
-/** Properties of its own, which may be others the next time. */
+/** Whether a function or its prototype has enumerable properties, which could change between sends. */
 export function hasOwnState(fn: object): boolean {
   const prototype: unknown = Object.getOwnPropertyDescriptor(fn, "prototype")?.value;
   const added = typeof prototype === "object" && prototype !== null ? Object.keys(prototype) : [];
@@ -124,14 +124,14 @@ export function hasOwnState(fn: object): boolean {
 const identities = new WeakMap<object, string | null>();
 
 interface Identifying extends Pick<EncodeOptions, "snapshot"> {
-  /** How the walk came to it. */
+  /** The path by which the encoder reached the function. */
   readonly path: readonly Step[];
   readonly isFactory?: boolean;
 }
 
 /**
- * A class that travels by value must be the same class in every document that reaches a process,
- * or instances of one would not be instances of the other. So it carries a hash of itself.
+ * Adds a content hash as the identity of a by-value class or a per-worker value. The receiver must reuse
+ * one class across documents, or `instanceof` would fail between them.
  */
 function withIdentity(
   target: object,
@@ -168,9 +168,9 @@ function identityOf(
     identities.set(target, identity);
     return identity;
   };
-  // The walk that asked will meet the same obstacle and name the way that led to it.
+  // Ignore serialization errors here. The outer encoder will hit them too, and report the full path.
   const unknown = (error: unknown) => {
-    // Too many functions are met only once: that takes time.
+    // Rethrow CAPTURE_SIZE at once, because reaching that limit a second time would be slow.
     if (!(error instanceof FunctionShipError) || error.code === "CAPTURE_SIZE") throw error;
     return keep(null);
   };
@@ -178,7 +178,7 @@ function identityOf(
     const writing = writeFunctions(encoder, { snapshot, identify: false });
     const identified = whenReady(writing, ({ functions }) => {
       const identity = hashFrames(encoder.finish([], root).frames);
-      // What a class captured, and its static fields, may be others the next time.
+      // Do not cache a stateful class, whose captures and static fields may change.
       return isFactory || isWithoutState(functions) ? keep(identity) : identity;
     });
     return isPromise(identified) ? identified.catch(unknown) : identified;
@@ -237,7 +237,7 @@ function writeSource(
   const node: unknown[] = [mark, tag.source, record, captured, null, null];
   encoder.fill(index, node);
   writeCaptures(encoder, captured, description, here);
-  // Of a class, the static fields as they are now; its methods come with the text.
+  // For a class, send only the current static fields. Its methods are part of the source.
   const own = ownEntries(target, (key) => intrinsicKeys.has(key));
   const shipped = record.isClass ? own.filter(({ enumerable }) => enumerable) : own;
   node[4] = writeBag(encoder, shipped, here);
@@ -276,7 +276,7 @@ const intrinsicKeys: ReadonlySet<string | symbol> = new Set([
   "caller",
 ]);
 
-/** What code added to a prototype after the function was made, and what it inherits from. */
+/** Writes the properties added to a function's prototype, and the prototype's parent. */
 function writePrototype(
   encoder: GraphEncoder,
   target: object,
@@ -299,13 +299,14 @@ function writePrototype(
 
 const ofGenerators: ReadonlySet<string> = new Set(["Generator", "AsyncGenerator"]);
 
-/** What a function inherits that was made a class by hand, by util.inherits() or a compiler. */
+/** Returns the parent of a constructor function, as set by hand, by util.inherits() or by a compiler. */
 function parentOf(target: object, prototype: object): Inheritance | undefined {
   const parent = Object.getPrototypeOf(prototype) as object | null;
   const ofGenerator = parent !== null && ofGenerators.has(Reflect.get(parent, Symbol.toStringTag));
   if (isObjectPrototype(parent) || ofGenerator) return undefined;
   const base: unknown = parent && Object.getOwnPropertyDescriptor(parent, "constructor")?.value;
-  // The prototype of a function travels as that: a copy would make no instances of the parent.
+  // Refer to a parent prototype through its constructor if possible, because a copy would break
+  // `instanceof`.
   if (typeof base !== "function" || base.prototype !== parent) return { parent };
   return Object.getPrototypeOf(target) === base ? { base, statics: true } : { base };
 }
@@ -323,14 +324,14 @@ function writeBag(
   return holder.bag;
 }
 
-/** Adds the entry of needed modules after all others; none when the functions import nothing. */
+/** Appends the list of needed modules as the last table entry, unless the functions import nothing. */
 export function writeModules(encoder: GraphEncoder): void {
   const { sources, packages } = modulesIn(encoder);
   if (sources.length + packages.length === 0) return;
   encoder.addEntry([mark, tag.modules, sources, packages]);
 }
 
-/** What the functions of a document import. */
+/** Returns the modules that a document's functions import, directly or indirectly. */
 export function modulesIn(encoder: Pick<GraphEncoder, "functionEntries">): NeededModules {
   const named = encoder.functionEntries().map((node) => modulesOf(node as readonly unknown[]));
   return neededModules({
@@ -342,7 +343,7 @@ export function modulesIn(encoder: Pick<GraphEncoder, "functionEntries">): Neede
 function modulesOf(node: readonly unknown[]): ModuleNames {
   if (node[1] === tag.moduleRef) {
     const { url } = node[2] as ReferenceRecord;
-    // Its own file is checked by the record itself.
+    // List only the module's imports, because the record already has the hash of its own file.
     const own = namedModules([url], url);
     return own.packages.length > 0 ? own : importsOf(url);
   }

@@ -1,12 +1,11 @@
-// Recognises what every process has: globals such as Math.sqrt and exports of node: modules. By
-// identity only, and only from modules this process has already loaded. Other realms of this
-// thread, contexts of node:vm in which test runners load modules, have globals of their own that
-// mean the same.
+// Recognises built-in values by identity: globals such as Math.sqrt, and the exports of node: modules that
+// are already loaded. Globals of other realms, such as the node:vm contexts of test runners, count as the
+// same built-ins.
 
 import { builtinModules } from "node:module";
 import { isReference } from "@acme/runtime/values";
 
-/** Where a built-in value is found again in any process. */
+/** How to look up a built-in value in any process. */
 export type BuiltinReference =
   | { readonly kind: "global"; readonly path: readonly string[] }
   | { readonly kind: "module"; readonly module: string; readonly path: readonly string[] };
@@ -16,8 +15,7 @@ interface ProcessInternals {
   getBuiltinModule(id: string): unknown;
 }
 
-// Objects of this process rather than of the language: they themselves are references, what hangs
-// below them is not.
+// These objects are sent by reference, but their properties are process-specific and are not indexed.
 const shallowGlobals = ["globalThis", "process"];
 const shallowTags: ReadonlyMap<string, string> = new Map([
   ["Crypto", "crypto"],
@@ -29,12 +27,12 @@ const unreadGlobals = new Set(["localStorage", "sessionStorage", "global", ...sh
 const globalDepth = 3;
 
 let table: Map<unknown, BuiltinReference> | undefined;
-/** What other realms call by the same names. */
+/** The table of built-ins for each other realm. */
 const realmTables = new WeakMap<object, Map<unknown, BuiltinReference>>();
 const indexedModules = new Set<string>();
 let indexedUpTo = -1;
 
-/** The reference of a built-in value; undefined for everything the user's program made. */
+/** Returns the reference to a built-in value, or undefined for a user's value. */
 export function builtinReference(value: unknown): BuiltinReference | undefined {
   if (value === null || (typeof value !== "object" && typeof value !== "function")) {
     return undefined;
@@ -54,14 +52,14 @@ function realmReference(value: object): BuiltinReference | undefined {
   return known.get(value);
 }
 
-/** A built-in value of any realm as this one has it. */
+/** Resolves a reference to a global in the current realm. */
 export function ownBuiltin(reference: BuiltinReference): unknown {
   if (reference.kind === "module") return undefined;
   return reference.path.reduce<unknown>((at, key) => Reflect.get(at as object, key), globalThis);
 }
 
-// Reading a lazy global, such as fetch or WebSocket, loads the library behind it. So only the one
-// that a value calls itself is read, to compare identities.
+// Reading a lazy global such as fetch or WebSocket loads its library, so compare only with the global that
+// matches the value's name.
 function lazyGlobal(value: object): BuiltinReference | undefined {
   const label: unknown =
     typeof value === "function" ? value.name : Reflect.get(value, Symbol.toStringTag);
@@ -82,7 +80,7 @@ function globals(realm: object): Map<unknown, BuiltinReference> {
     const value: unknown = Reflect.get(realm, name);
     if (value !== undefined) found.set(value, { kind: "global", path: [name] });
   }
-  // A copy of the environment would carry this machine's secrets to others.
+  // Send the environment by reference, because a copy would leak this machine's secrets.
   const { process: itsProcess } = realm as Partial<typeof globalThis>;
   found.set(itsProcess?.env, { kind: "global", path: ["process", "env"] });
   return found;
@@ -129,7 +127,7 @@ function addModule(
   return true;
 }
 
-// One level below the exports too, for tables such as util.types, path.win32 and fs.promises.
+// Also indexes one level below the exports, for objects such as util.types, path.win32 and fs.promises.
 function addExports(
   found: Map<unknown, BuiltinReference>,
   exported: object,
@@ -151,7 +149,7 @@ export function isNativeText(text: string): boolean {
   return /\{\s*\[native code\]\s*\}\s*$/.test(text);
 }
 
-/** By the Object.prototype of their realm. */
+/** The global object of each realm, keyed by its Object.prototype. */
 const realmGlobals = new WeakMap<object, object | undefined>();
 
 /** True for the Object.prototype of any realm. */
@@ -166,7 +164,7 @@ export function isObjectPrototype(prototype: unknown): boolean {
   );
 }
 
-/** The `globalThis` of the realm that a value was made in; undefined if that is this one. */
+/** Returns the `globalThis` of a value's realm, or undefined for the current realm. */
 function otherRealm(value: object): object | undefined {
   let root: object = value;
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) root = at;
@@ -181,12 +179,12 @@ function globalOf(objectPrototype: object): object | undefined {
     const found = makeFunction("return globalThis")() as object;
     return found === globalThis ? undefined : found;
   } catch {
-    // It may not make code from text.
+    // The realm may forbid generating code from strings.
     return undefined;
   }
 }
 
-// Fixed on purpose: whatever else hangs on globalThis was put there by the user's program.
+// These lists are deliberately fixed: any other global is assumed to come from the user's program.
 const language = `Infinity NaN undefined globalThis eval isFinite isNaN parseFloat parseInt decodeURI
 decodeURIComponent encodeURI encodeURIComponent escape unescape AggregateError Array ArrayBuffer
 AsyncDisposableStack AsyncIterator BigInt BigInt64Array BigUint64Array Boolean DataView Date

@@ -1,6 +1,5 @@
-// Everything about one function of this process put together: its script, its text, where the
-// text begins, the syntax around it. Read once per question, never kept beyond it. Places are for
-// messages and for finding text: nothing that travels may depend on a source map.
+// Locates a function in its script and collects its source, scopes and surrounding syntax. Source maps
+// affect only reported locations, and must never affect how a serialized function behaves.
 
 import { SourceMap } from "node:module";
 import { getOrInsert } from "@acme/runtime/values";
@@ -24,19 +23,19 @@ import {
   strictAt,
 } from "./syntax.js";
 
-/** Zero-based place in a file. */
+/** A zero-based position in a file. */
 export interface Place {
   readonly line: number;
   readonly column: number;
 }
 
-/** A function written in JavaScript, located. */
+/** A JavaScript function with its position and context. */
 export interface LocatedFunction {
   readonly text: string;
   readonly script: LoadedScript;
   /** file: or node: URL of the script, or V8's name for it. */
   readonly url: string;
-  /** Where the text starts in the script: its offset, and its place. */
+  /** The offset of the function in its script. `place` is the same position as line and column. */
   readonly start: number;
   readonly place: Place;
   /** `file:line:column` for messages, counted from one. */
@@ -80,7 +79,7 @@ function textStart(source: string, text: string, offset: number): number {
   return start >= 0 && start + text.length > offset ? start : offset;
 }
 
-// Drops the function itself and what is inside of it from the nodes around its position.
+// Keeps only the enclosing nodes, dropping the function itself and its descendants.
 function outside(nodes: readonly AnyNode[], start: number, text: string): AnyNode[] {
   const end = start + text.length;
   return nodes.filter((node) => !(node.start >= start && node.end <= end));
@@ -109,7 +108,7 @@ function placeOf(source: string, offset: number): Place {
 
 const maps = new WeakMap<LoadedScript, SourceMap | undefined>();
 
-/** The place in the author's file, when the script carries its source map inline. */
+/** Maps a position to the original source, if the script has an inline source map. */
 export function originalPlace(script: LoadedScript, place: Place): Place | undefined {
   if (!maps.has(script)) maps.set(script, inlineMap(script.sourceMapUrl));
   const entry: unknown = maps.get(script)?.findEntry(place.line, place.column);
@@ -127,7 +126,7 @@ function inlineMap(url: string): SourceMap | undefined {
     const text = Buffer.from(found[1] as string, "base64").toString("utf8");
     return new SourceMap(JSON.parse(text));
   } catch {
-    // A broken map costs only the beauty of a message.
+    // A broken source map only makes locations less accurate.
     return undefined;
   }
 }
@@ -138,13 +137,13 @@ function locationText(script: LoadedScript, place: Place): string {
   return `${file}:${shown.line + 1}:${shown.column + 1}`;
 }
 
-/** A function on its way to another process, and how it was reached, for messages. */
+/** A function being serialized, with the path that led to it for error messages. */
 export interface Reached {
   readonly located: LocatedFunction;
   readonly path: readonly string[];
 }
 
-/** The error of a function that cannot leave its surroundings. */
+/** Returns the error for a function that cannot be serialized. */
 export function cannotBeSent(
   { located: { location }, path }: Reached,
   code: ShipErrorCode,
@@ -163,9 +162,9 @@ export function isPlatformCode(fn: object): boolean {
   return loadedScript(position.scriptId, fn).url.startsWith("node:");
 }
 
-/** What must be known about a constructor before its instances may travel. */
+/** The properties of a class that decide whether its instances can be serialized. */
 interface ClassFacts {
-  /** It belongs to the platform. */
+  /** Whether the class is native or part of Node. */
   readonly builtin: boolean;
   /** Name of one private instance member, such as `#pool`. */
   readonly privateMember: string | undefined;
@@ -191,7 +190,7 @@ function isInsideNode(kind: object): boolean {
   }
 }
 
-/** By syntax, never by searching the text. */
+/** Returns a private instance member's name. The class is parsed, because a text search would give false matches. */
 function privateMember(text: string): string | undefined {
   const parsed = text.includes("#") ? parseFunctionText(text) : undefined;
   if (parsed === undefined || !isClass(parsed.node)) return undefined;

@@ -1,20 +1,19 @@
-// The parameters of a function as they were written, and which one an argument ends up in.
-// Reads the function's text; must not know who calls it.
+// Reads a function's parameters from its source.
 import { isNativeText } from "./builtins.js";
 import { inspectFunction } from "./inspector.js";
 import { type AnyNode, isFunction, parseFunctionText } from "./syntax.js";
 
 /** One parameter of a function as it was written. */
 export interface Parameter {
-  /** `"x"`; the whole pattern for a destructured one. */
+  /** The parameter's name, or the source of its destructuring pattern. */
   readonly name: string;
   readonly isRest: boolean;
-  /** Has a number, a text or a boolean as its default. */
+  /** Whether the default value is a number, string or boolean. */
   readonly hasPrimitiveDefault: boolean;
 }
 
 /**
- * The parameters of a function; undefined if its text does not tell, as for native and bound ones.
+ * Returns a function's parameters. Undefined if there is no source, as for native and bound functions.
  *
  * @example
  * ```ts

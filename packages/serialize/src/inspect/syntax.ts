@@ -1,6 +1,5 @@
-// Parses JavaScript, the text of one function or a whole script, and tells what names mean in it:
-// which are declared where, and how. The one place that knows JavaScript's rules of hoisting. Nodes
-// are acorn's; the rest of the package sees them through these types.
+// Parses functions and scripts with acorn, and resolves names to their declarations. All of JavaScript's
+// hoisting rules are implemented here.
 
 import { createRequire } from "node:module";
 import { getOrInsert, orElse } from "@acme/runtime/values";
@@ -16,21 +15,21 @@ export type FunctionNode = Extract<
 >;
 export type ClassNode = Extract<AnyNode, { type: "ClassDeclaration" | "ClassExpression" }>;
 
-/** The text of a function, understood. Positions of nodes count from `offset` into the text. */
+/** A parsed function. Subtract `offset` from node positions to get positions in the function's source. */
 export interface ParsedFunction {
   readonly node: FunctionNode | ClassNode;
   /** Where the text was written: on its own, as a method of an object, or as part of a class. */
   readonly place: "expression" | "method" | "getter" | "setter" | "member";
   /** The key of a method, undefined for the others. */
   readonly key: { readonly node: AnyNode; readonly computed: boolean } | undefined;
-  /** Characters in front of the text that was parsed. */
+  /** The length of the wrapper text added before the source for parsing. */
   readonly offset: number;
 }
 
 const require = createRequire(import.meta.url);
 let loaded: typeof import("acorn") | undefined;
 
-/** Executors, which read functions, never parse: the parser is loaded by whoever sends some. */
+/** Loads the parser lazily, because executors that only receive functions never need it. */
 function acorn(): typeof import("acorn") {
   loaded ??= require("acorn") as typeof import("acorn");
   return loaded;
@@ -51,7 +50,7 @@ const attempts = [
   { before: "(class extends Object{", after: "\n})", place: "member" },
 ] as const;
 
-/** Parses what `Function.prototype.toString` gave; undefined when no way of reading it fits. */
+/** Parses the output of `Function.prototype.toString`. Returns undefined if it cannot be parsed. */
 export function parseFunctionText(text: string): ParsedFunction | undefined {
   for (const attempt of attempts) {
     for (const sourceType of ["module", "script"] as const) {
@@ -101,14 +100,14 @@ function memberOf(
 
 const programs = new LruMap<string, Program | undefined>(serializeLimits.parsedScripts);
 
-/** A whole script; what has the same id is the same. */
+/** A whole script, uniquely identified by `id`. */
 export interface ScriptText {
   readonly id: string;
   readonly source: string;
   readonly isModule: boolean;
 }
 
-/** The syntax tree of a whole script, kept; undefined when acorn cannot read it. */
+/** Returns a script's cached syntax tree, or undefined if acorn cannot parse it. */
 export function parseScript(script: ScriptText): Program | undefined {
   if (programs.has(script.id)) return programs.get(script.id);
   const program =
@@ -172,7 +171,7 @@ export function findBinding(around: readonly AnyNode[], name: string): Declarati
   return undefined;
 }
 
-/** True when code inside these nodes is strict: a class, or a "use strict" on the way. */
+/** Whether code inside these nodes is strict, because of a module, a class or a "use strict" directive. */
 export function strictAt(around: readonly AnyNode[]): boolean {
   return around.some((node) => {
     if (isClass(node)) return true;
@@ -181,13 +180,13 @@ export function strictAt(around: readonly AnyNode[]): boolean {
   });
 }
 
-/** What a node gives another value, if that is what it does. */
+/** Returns the target of an assignment or update expression. */
 export function assignedBy(node: AnyNode): AnyNode | undefined {
   if (node.type === "AssignmentExpression") return node.left;
   return node.type === "UpdateExpression" ? node.argument : undefined;
 }
 
-/** The names that a pattern gives values to. */
+/** Returns the names that a pattern binds. */
 export function namesIn(pattern: AnyNode): readonly string[] {
   const names: Declarations = new Map();
   declarePattern(pattern, { kind: "var", node: pattern }, names);

@@ -1,5 +1,5 @@
-// Decodes values received from other processes; synchronous whenever no module must be loaded.
-// Must not know tasks: which values a call takes, and where they come from, is for others.
+// Decodes values and functions from other processes. Values are decoded synchronously unless a module must
+// be loaded.
 
 import { totalBytes } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
@@ -79,9 +79,9 @@ function decode(frames: readonly Uint8Array[], options: ReadOptions): MaybePromi
   return whenReady(prepareFunctions(document), run);
 }
 
-/** What loading may be told. Captured buffers are always copied: the function is kept. */
+/** Options for loading a function. Captured buffers are always copied, because the function is cached. */
 export interface LoadOptions extends Pick<DecodeOptions, "resolveRef"> {
-  /** Hash of the frames; computed when absent. Functions are kept by it. */
+  /** The hash of the frames, used as the cache key. Computed if absent. */
   readonly hash?: string | undefined;
 }
 
@@ -93,7 +93,7 @@ const loaded = new LruMap<string, Promise<LoadedFunction>>(
 /** Loaded functions that hold the values of futures. */
 export const withFutures = new WeakSet<LoadedFunction>();
 
-/** What it costs to keep a function that was loaded from these frames. */
+/** Estimates the memory cost of caching a loaded function. */
 export function keptBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
   const ofFutures = withFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
   return totalBytes(frames) + ofFutures;
@@ -154,7 +154,7 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
     } else if (node[1] === tag.modules) {
       const sent = node[2];
       if (!areVersions(sent)) throw badDocument("its list of modules is none");
-      // In front of all that would load them.
+      // Check the versions before loading any module.
       if (!areSame(sent)) loads.unshift(async () => checkVersions(sent));
     } else if (node[1] === tag.source) {
       const { imports, url, importsLater, text } = node[2] as SourceRecord;
@@ -168,12 +168,12 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
   return loads.length === 0 ? undefined : inOrder(loads);
 }
 
-// import() in a text runs when the function does; a TypeScript loader must be there by then.
+// A dynamic import() runs during the call, so a TypeScript loader must be registered beforehand.
 function mayImportTypeScript(url: string, text: string): boolean {
   return !hasTypeScript() && (isTypeScript(url) || /\.[cm]?tsx?"/.test(text));
 }
 
-// One after the other, as the import statements of a module would be evaluated.
+// Loads sequentially, in the order in which import statements would be evaluated.
 async function inOrder(loads: readonly (() => Promise<void>)[]): Promise<void> {
   for (const load of loads) await load();
 }

@@ -1,5 +1,5 @@
-// Makes the function of each table entry of a document, once its modules are loaded.
-// Synchronous throughout: loading modules is the business of decode-value.ts.
+// Rebuilds functions and classes from a document's table entries. This is synchronous: decode-value.ts
+// loads the needed modules first.
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
@@ -22,7 +22,7 @@ import { definingModule, importedModule } from "./modules.js";
 
 type Callable = (...args: unknown[]) => unknown;
 
-/** Makes the function or class of a table entry. */
+/** Rebuilds the function or class of a table entry. */
 export function makeFunction(decoder: GraphDecoder, index: number, node: unknown[]): unknown {
   switch (node[1]) {
     case tag.moduleRef:
@@ -106,7 +106,7 @@ function named(made: unknown, name: string): unknown {
   return made;
 }
 
-/** Restores own properties and what code had added to the prototype. */
+/** Restores a function's own properties and its prototype. */
 function complete(decoder: GraphDecoder, made: object, node: readonly unknown[]): void {
   if (node[4] !== null) fillBag(decoder, made, node[4]);
   if (node[5] === null) return;
@@ -142,11 +142,11 @@ function perWorkerValue(decoder: GraphDecoder, node: unknown[]): Callable {
   };
 }
 
-/** One evaluation of a source: its own captured variables. */
+/** An instance of compiled source, with its own set of captured variables. */
 interface SourceInstance {
-  /** Makes the function; for a class this evaluates it. */
+  /** Creates the function, or evaluates the class definition. */
   make(): unknown;
-  /** Gives a captured variable its value. */
+  /** Sets a captured variable. */
   set(name: string, value: unknown): void;
 }
 
@@ -184,7 +184,7 @@ function compile(record: SourceRecord, names: readonly string[]): Factory {
   const setter = `set(${wanted},acme$value){switch(${wanted}){${cases}}}`;
   // The text begins on a line of its own, padded to its original column.
   const padding = " ".repeat(Math.min(record.column, serializeLimits.paddedColumns));
-  // As a property of its name, so that V8's profiler and debugger call it by that.
+  // Define the function as a property with its name, so that V8's profiler and debugger show that name.
   const name = JSON.stringify(record.name);
   const strict = record.strict ? '"use strict";' : "";
   const head = `${strict}${declared}return{${setter},make(){return{${name}:${record.before}`;
@@ -204,8 +204,8 @@ function compile(record: SourceRecord, names: readonly string[]): Factory {
   }
 }
 
-// A place that is the author's already must not be mapped again by a TypeScript loader of this
-// process; node maps by the exact text of the name, so `/./` keeps its hands off.
+// Positions that are already source-mapped must not be mapped again by this process's TypeScript loader.
+// Node looks up source maps by exact file name, so inserting `/./` prevents that.
 function scriptName({ url, mapped }: SourceRecord): string {
   const full = scriptUrl(url);
   if (!full.startsWith("file:")) return url || "acme-function";

@@ -1,5 +1,5 @@
-// Loads and keeps the modules that functions refer to, and turns every way of failing into an
-// error that names the module, the host and the remedy.
+// Loads and caches the modules that functions refer to. Failures become errors that name the module, the
+// host and a remedy.
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { isAbsolute } from "node:path";
@@ -24,10 +24,10 @@ type Namespace = Readonly<Record<string, unknown>>;
 
 const namespaces = new Map<string, unknown>();
 
-/** A module as functions refer to it, and the module that does. */
+/** A module specifier and the way to load it. */
 type ModuleUse = Omit<ImportRecord, "local" | "path">;
 
-/** The module that a reference is to; it is its own parent. */
+/** Returns how to load the module of a function sent by reference. */
 const referredModule = ({ url, format }: ReferenceRecord): ModuleUse => ({
   kind: format === "cjs" ? "require" : "import",
   specifier: url,
@@ -39,7 +39,7 @@ function moduleKey({ kind, specifier, interop }: ModuleUse, parentUrl: string): 
   return `${kind} ${interop} ${specifier} ${absolute ? "" : parentUrl}`;
 }
 
-/** What an import record of a by-value function stands for, if this process has loaded it. */
+/** Returns the module of an import record, if it is loaded. */
 export const importedModule = (record: ImportRecord, parentUrl: string): unknown =>
   namespaces.get(moduleKey(record, parentUrl));
 
@@ -47,13 +47,13 @@ export const importedModule = (record: ImportRecord, parentUrl: string): unknown
 export const definingModule = (record: ReferenceRecord): unknown =>
   namespaces.get(moduleKey(referredModule(record), record.url));
 
-/** True when a reference can be used at once: its module is loaded and its file is the sender's. */
+/** Whether a reference's module is loaded and matches the sender's version. */
 export function isReady(record: ReferenceRecord): boolean {
   if (definingModule(record) === undefined) return false;
   return record.sha256 === null || firstSeenHash(urlHere(record.url)) === record.sha256;
 }
 
-/** Loads the module of a reference after checking that its file is the sender's. */
+/** Loads a reference's module after checking that it matches the sender's version. */
 export async function loadReference(record: ReferenceRecord): Promise<void> {
   const { url, sha256, name } = record;
   const here = urlHere(url);
@@ -76,7 +76,7 @@ export async function loadModule(use: ModuleUse, parentUrl: string): Promise<voi
   namespaces.set(moduleKey(use, parentUrl), withInterop(module, interop));
 }
 
-/** Where a program is not, its packages are looked for beside this one, as archives have them. */
+/** If the program's file is missing on this host, resolves packages from acme's location, as archives require. */
 function placeToImportFrom(parentUrl: string): string {
   const here = urlHere(parentUrl);
   const path = filePath(here);
@@ -126,7 +126,7 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
     return isThere ? lacksImport(specifier, cause as Error) : notFound(specifier, parentUrl, cause);
   }
   const reason = cause instanceof Error ? cause.message : String(cause);
-  // Where node strips types itself, it takes an import for that of a value unless it is told.
+  // Node's type stripping treats every import as a value import unless it is marked `type`.
   const mayBeType = isTypeScript(specifier) && reason.includes("does not provide an export named");
   return new FunctionShipError("MODULE_FAILED", {
     what: `the module ${specifier} failed while it was loaded on ${hostname()}: ${reason}`,
@@ -160,7 +160,7 @@ function lacksImport(specifier: string, cause: Error): FunctionShipError {
   });
 }
 
-/** What the compilers' helpers make of a required module. */
+/** Reproduces a compiler's CommonJS interop helper. */
 function withInterop(module: unknown, interop: Interop): unknown {
   if (interop === "none") return module;
   const marked = Boolean((module as Namespace | null | undefined)?.__esModule);
@@ -170,12 +170,12 @@ function withInterop(module: unknown, interop: Interop): unknown {
 }
 
 /**
- * Imports a module of a user, TypeScript included: as node does where it can, else with tsx, found
- * from the module.
+ * Imports a user's module. TypeScript is loaded by Node if possible, and otherwise by tsx, resolved from
+ * the module.
  *
- * @param url - file: URL of the module
- * @returns its namespace
- * @throws FunctionShipError that names the module and the remedy
+ * @param url - the module's file: URL
+ * @returns the module's namespace
+ * @throws FunctionShipError that names the module and a remedy
  * @example
  * ```ts
  * const { f } = await importModule(new URL("./analysis.ts", import.meta.url).href);
@@ -185,10 +185,10 @@ export function importModule(url: string): Promise<Readonly<Record<string, unkno
   return withTypeScript(url, url, () => importUrl(url));
 }
 
-/** A function that was sent here, or that is named from outside. */
+/** A function that was deserialized or loaded from a module. */
 export type LoadedFunction = (...args: unknown[]) => unknown;
 
-/** A function named from outside. */
+/** Identifies a function by module and export name. */
 export interface ExportReference {
   /** A path, absolute or beginning with a dot, a `file:` or `node:` URL, or a package. */
   readonly module: string;
@@ -213,7 +213,7 @@ export function loadExport(reference: ExportReference, baseUrl: string): Promise
   return loadOnce(found, name, () => findExport(reference, baseUrl));
 }
 
-/** What was loaded under a name, or is now. A failure is not kept: the file may be there the next time. */
+/** Caches the result of `load` under a name. Failures are not cached, because a missing file may appear later. */
 export function loadOnce<T>(
   loaded: Pick<Map<string, Promise<T>>, "get" | "delete"> & {
     set(k: string, v: Promise<T>): unknown;

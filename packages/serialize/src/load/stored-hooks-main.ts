@@ -1,5 +1,5 @@
-// What node runs in its thread for module hooks, where it has no synchronous ones (before 22.15).
-// Gets the stored texts from the thread that it loads modules for.
+// The entry point for Node's module hooks thread, used before Node 22.15 added synchronous hooks. It
+// receives stored module sources from the thread that it serves.
 import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { storedTexts } from "../modules/stored-texts.js";
 import { type Hook, loadStored, resolveStored } from "./stored-hooks.js";
@@ -10,7 +10,7 @@ export function initialize(port: MessagePort): void {
   texts = port;
 }
 
-/** A listener could hear of a text only after the import that needs it. */
+/** Drains the port synchronously, because a listener might run only after the import that needs the source. */
 function receive(): void {
   for (let sent = receiveMessageOnPort(texts); sent; sent = receiveMessageOnPort(texts)) {
     storedTexts.set(...(sent.message as [string, Uint8Array]));

@@ -1,5 +1,5 @@
-// Node's hooks for ES modules whose texts are stored. They serve both of its interfaces: the synchronous one,
-// and the older one, which runs them in a thread of their own and gives promises.
+// Module hooks that load ES modules from stored sources. They support both Node's synchronous hooks and the
+// older, promise-based hooks that run in a separate thread.
 import { existsSync, readFileSync } from "node:fs";
 import { orElse } from "@acme/runtime/values";
 import { isPromise } from "../maybe-promise.js";
@@ -17,7 +17,7 @@ export type Hook = (
   next: (name: string, context: Context) => unknown,
 ) => unknown;
 
-/** The URL of a stored module whose file is gone, so that node would not find it. */
+/** Returns the URL of a stored module if its file no longer exists, in which case Node could not resolve it. */
 export function vanishedModule(specifier: string, parentUrl = ""): string | undefined {
   const url = resolveSpecifier(specifier, parentUrl);
   const path = filePath(url);
@@ -27,14 +27,14 @@ export function vanishedModule(specifier: string, parentUrl = ""): string | unde
 export const resolveStored: Hook = (specifier, context, next) => {
   const url = vanishedModule(specifier, context.parentURL);
   if (url === undefined) return next(specifier, context);
-  // Where node does not know TypeScript, tsx would have said what the file is.
+  // Without Node's TypeScript support, supply the format that tsx's resolver would have reported.
   const isUnknown = /\.m?tsx?$/.test(url) && !Reflect.get(process.features, "typescript");
   return { url, shortCircuit: true, ...(isUnknown && { format: "module" }) };
 };
 
 /**
- * The text goes down the chain, where node takes it in place of the file, and is not returned from here:
- * so its format is detected, and tsx compiles it whether that was registered before or after this hook.
+ * Passes the stored source to the next hook instead of returning it. That way Node detects the format, and
+ * tsx compiles it whether tsx was registered before or after this hook.
  */
 export const loadStored: Hook = (url, context, next) => {
   const path = filePath(url) ?? "";
@@ -42,7 +42,8 @@ export const loadStored: Hook = (url, context, next) => {
   if (source === undefined) return next(url, context);
   const isUnedited = () => orElse(() => readFileSync(path).equals(source), false);
   const stored = () => next(url, { ...context, source });
-  // A CommonJS module whose text comes from a hook gets a lesser `require`, so that is the last resort.
+  // Prefer an unedited file, because a CommonJS module whose source comes from a hook gets a limited
+  // `require`.
   if (!isUnedited()) return stored();
   const loaded = next(url, context);
   const checked = (module: unknown) => (isUnedited() ? module : stored());

@@ -1,5 +1,5 @@
-// Makes this thread load stored texts in place of the files of modules. They keep their paths, and so their
-// `import.meta.url` and `__filename`. Does not know who has stored them.
+// Makes this thread load modules from stored copies instead of their files. The modules keep their original
+// `import.meta.url` and `__filename`.
 import { hash } from "node:crypto";
 import fs from "node:fs";
 import Module, { createRequire } from "node:module";
@@ -12,24 +12,24 @@ import { storedText, storedTexts } from "../modules/stored-texts.js";
 import { areVersions, expectVersion } from "../modules/versions.js";
 import { loadStored, resolveStored, vanishedModule } from "./stored-hooks.js";
 
-/** The texts of modules, each in a file that is named by its SHA-256. */
+/** Stored module sources, each in a file named by its SHA-256. */
 export interface StoredModules {
   readonly folder: string;
   readonly modules: readonly (readonly [path: string, sha256: string])[];
 }
 
-/** Of what another process has sent. */
+/** Validates a list of stored modules received from another process. */
 export const areStoredModules = (sent: unknown): sent is [string, StoredModules["modules"]] =>
   Array.isArray(sent) && typeof sent[0] === "string" && areVersions(sent[1]);
 
-/** Undefined until node has been given the hooks. */
+/** Sends a source to the module hooks. Undefined until they are installed. */
 let tellHooks: ((path: string, bytes: Uint8Array) => void) | undefined;
 
 /**
- * From now on this thread loads these modules from their stored texts. Where a text is missing or damaged,
- * the module's own file is used, and is refused if it differs from the sender's.
+ * Makes this thread load the given modules from their stored copies. If a copy is missing or damaged, the
+ * module's own file is used, provided that it matches the sender's.
  *
- * @throws FunctionShipError with code MODULE_OUTDATED if another version of one has been loaded here
+ * @throws FunctionShipError with code MODULE_OUTDATED if another version of a module is already loaded
  * @example
  * ```ts
  * useStoredModules({ folder: "/study/out/.acme/.sources", modules: [["/study/fit.mjs", sha256]] });
@@ -42,7 +42,7 @@ export function useStoredModules({ folder, modules }: StoredModules): void {
     if (bytes === undefined || hash("sha256", bytes) !== sha256) continue;
     expectVersion(path, sha256);
     tellHooks ??= installHooks();
-    // Node knows a module that is reached through a link by its real path.
+    // Node identifies a symlinked module by its real path.
     for (const known of new Set([path, orElse(() => fs.realpathSync(path), path)])) {
       if (!storedTexts.has(known)) tellHooks(known, bytes);
       storedTexts.set(known, bytes);
@@ -50,7 +50,7 @@ export function useStoredModules({ folder, modules }: StoredModules): void {
   }
 }
 
-/** What node has, but does not declare in all versions. */
+/** Members of `Module` that Node's types do not declare in all versions. */
 interface Loader {
   registerHooks?(hooks: object): unknown;
   _resolveFilename(request: string, parent: { filename?: string } | null, ...rest: never[]): string;
@@ -73,7 +73,7 @@ function installHooks(): NonNullable<typeof tellHooks> {
   return (path, bytes) => port1.postMessage([path, new Uint8Array(bytes)]);
 }
 
-/** `require` does not ask the older hooks, and its handlers, tsx's too, read the file themselves. */
+/** Patches `require`, which bypasses the older hooks. Its handlers, including tsx's, read files directly. */
 function patchRequire(): void {
   const { _resolveFilename: resolve } = loader;
   loader._resolveFilename = function (request, parent, ...rest) {
@@ -85,7 +85,7 @@ function patchRequire(): void {
     const text = storedText(filename);
     if (text === undefined) return load.call(this, filename);
     const { readFileSync } = fs;
-    // Only for the handler's one read: the module's own code is to see files as they are.
+    // Intercept only the handler's single read, so that the module's own code sees the real files.
     fs.readFileSync = ((...args: Parameters<typeof readFileSync>) => {
       if (args[0] !== filename) return readFileSync(...args);
       fs.readFileSync = readFileSync;

@@ -1,5 +1,5 @@
-// Makes TypeScript importable in this thread: by node itself where it can, else with tsx, and with tsx
-// from the beginning for senders that run with it. Which modules are wanted is not known here.
+// Enables TypeScript imports in this thread, using Node's own support if possible and tsx otherwise. If a
+// sender uses tsx, it is used here from the start.
 import { tsxIn } from "@acme/runtime/text";
 import { importFrom, importUrl, stripQuery } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
@@ -15,7 +15,7 @@ let sendersUseTsx = false;
 const nodeOptions = process.env.NODE_OPTIONS?.split(/\s+/) ?? [];
 const wasStartedWithTsx = tsxIn([...process.execArgv, ...nodeOptions]) !== "absent";
 
-/** Whether this thread loads its modules with tsx, so that those who run its calls have to as well. */
+/** Whether this thread loads modules with tsx, in which case the workers that run its calls must too. */
 export const usesTsx = (): boolean => wasStartedWithTsx || available;
 
 /** A call has come from a thread that {@link usesTsx}. */
@@ -27,8 +27,8 @@ export function noteTsxSender(): void {
 export const lagsBehindSenders = (): boolean => sendersUseTsx && !available;
 
 /**
- * Registers tsx if senders use it. Trying without it first would not do: node keeps a module that has
- * failed, such as one that imports a type without saying so.
+ * Registers tsx if senders use it. Trying without tsx first would not work, because Node caches failed
+ * modules, such as a module that imports a type without `import type`.
  */
 export async function followSenders(userUrl: string): Promise<void> {
   if (!lagsBehindSenders()) return;
@@ -36,7 +36,7 @@ export async function followSenders(userUrl: string): Promise<void> {
   else await registerTsx(userUrl);
 }
 
-/** Node never does, and tsx wherever it is at work; before Node 22 its option does nothing in threads. */
+/** Detects tsx by importing without an extension. Before Node 22, the tsx option has no effect in threads. */
 const guessesExtensions = (): Promise<boolean> =>
   importUrl(import.meta.url.replace(/\.js$/, "")).then(
     () => true,
@@ -54,19 +54,19 @@ export function hasTypeScript(): boolean {
   return available || Boolean(features.typescript);
 }
 
-/** Makes TypeScript importable if it is not; without tsx, importing will tell what is missing. */
+/** Registers tsx if TypeScript is not yet importable. If tsx is missing, the import will report that. */
 export async function ensureTypeScript(userUrl: string): Promise<void> {
   if (!hasTypeScript()) await registerTsx(userUrl);
 }
 
 /**
- * Registers tsx for both module systems; registering one alone breaks the other.
- * Gives false when no tsx is installed.
+ * Registers tsx for both module systems, because registering only one breaks the other. Resolves to false
+ * if tsx is not installed.
  */
 export function registerTsx(userUrl: string): Promise<boolean> {
   registered ??= tryRegister(userUrl).then((found) => {
     available = found;
-    // Another module may lie where tsx can be found.
+    // Allow a retry, because tsx may be resolvable from another module.
     if (!found) registered = undefined;
     return found;
   });

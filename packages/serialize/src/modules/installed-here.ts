@@ -1,5 +1,5 @@
-// Machines need not share a folder: a module of a package is the same wherever the package is installed, and
-// an archive may have brought those of the program. Whether the content is the same, those check who load it.
+// Finds a sender's module on a machine that does not share its folders: in a local installation of the same
+// package, or in an archive of the program. The caller verifies the content.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -11,7 +11,7 @@ import { isLoadable } from "./stored-texts.js";
 const require = createRequire(import.meta.url);
 const found = new Map<string, string>();
 
-/** The URL itself if its file is here or nowhere, else that of the same file of the same package. */
+/** Returns the URL of the module's local copy. The URL is unchanged if its file exists or no copy is found. */
 export function urlHere(url: string): string {
   const known = found.get(url);
   if (known !== undefined) return known;
@@ -59,9 +59,9 @@ function placesOf(path: string): string[] {
   if (inFolder !== undefined) {
     return folders.map((folder) => join(folder, inFolder));
   }
-  // `acme spark pack` puts them beside the packages, under their whole path.
+  // `acme spark pack` stores the program's files under their full paths, beside node_modules.
   const brought = folders.map((folder) => join(dirname(folder), "program", path));
-  // From a checkout of this project, whose packages are in no such folder, but side by side.
+  // The sender may run from a checkout of acme, whose packages are siblings outside node_modules.
   const bundled = /\/([^/]+\/dist\/bundle\/[^/]+)$/.exec(path)?.[1];
   if (bundled === undefined) return brought;
   return [join(dirname(dirname(require.resolve("@acme/serialize/package.json"))), bundled)];

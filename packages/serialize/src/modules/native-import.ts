@@ -23,10 +23,10 @@ export function compileWithImports(
   return compiled as (...args: unknown[]) => unknown;
 }
 
-/** V8 counts lines of these texts from another one than the first. */
+/** The line offsets with which sources were compiled. */
 const lineOffsets = new LruMap<string, number>(serializeLimits.compiledSources);
 
-/** Which line V8 takes for the first of a script, counted from zero. */
+/** Returns the zero-based line number that V8 assigns to a script's first line. */
 export const firstLineOf = (text: string): number => lineOffsets.get(text) ?? 0;
 
 const importers = new Map<string, Importer>();
@@ -47,7 +47,7 @@ export async function importFrom(
   const hasNames = Object.keys(namespace).some(
     (name) => !/^(?:default|module\.exports)$/.test(name),
   );
-  // On older versions of node, import() sees no names in what tsx made of a CommonJS module.
+  // On older Node versions, import() finds no named exports in a CommonJS module compiled by tsx.
   return exported?.__esModule === true && !hasNames ? namespaceOf(exported) : namespace;
 }
 
@@ -76,8 +76,8 @@ export function stripQuery(url: string): string {
 
 let silenced = false;
 
-// Node announces the loader constant as experimental on every version we support; that one
-// warning says nothing to the user of a task. All other warnings pass.
+// Suppresses the warning that the loader constant is experimental, which all supported Node versions emit
+// and which is meaningless to users. Other warnings are unaffected.
 function silenceLoaderWarning(): void {
   if (silenced) return;
   silenced = true;
@@ -89,10 +89,7 @@ function silenceLoaderWarning(): void {
   }) as typeof process.emitWarning;
 }
 
-/**
- * A module of node itself, whatever module system asks; an error when this version of node does not
- * have it.
- */
+/** Returns a built-in Node module, in either module system. Throws if this Node version lacks it. */
 export function builtinModule(name: string): unknown {
   const module = process.getBuiltinModule(name);
   if (module !== undefined) return module;

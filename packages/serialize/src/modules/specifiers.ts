@@ -1,5 +1,5 @@
-// Resolves the module specifiers of a script to what another process can import: relative ones to
-// file: URLs, bare ones left as they are, to be resolved there from the original module.
+// Resolves module specifiers for use in another process. Relative specifiers become file: URLs. Bare
+// specifiers are kept, and the receiver resolves them from the original module.
 import { existsSync, statSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { storedTexts } from "./stored-texts.js";
@@ -20,15 +20,15 @@ const rewrites: readonly (readonly [string, string])[] = [
   ["", "/index.js"],
 ];
 
-/** `file:` URL of a script that V8 may name by its path; other schemes stay. */
+/** Converts a script name that is a path to a `file:` URL. Other names are unchanged. */
 export function scriptUrl(url: string): string {
   const path = url.startsWith("/") ? url : compiledFrom(url);
   return path === undefined ? url : pathToFileURL(path).href;
 }
 
 /**
- * The file of a CommonJS module in TypeScript that tsx compiled for an `import`: such a script is
- * named by its whole text, with the path at the end.
+ * Returns the path of a CommonJS TypeScript module that tsx compiled for an `import`. Such a script's name
+ * is a data URL that ends with the path.
  */
 export function compiledFrom(url: string): string | undefined {
   const mark = "?filePath=";
@@ -42,7 +42,7 @@ export function filePath(url: string): string | undefined {
   return fileURLToPath(url.replace(/[?#].*$/, ""));
 }
 
-/** What to import in another process in place of a specifier written in `moduleUrl`. */
+/** Resolves a specifier written in `moduleUrl` to a form that another process can import. */
 export function resolveSpecifier(specifier: string, moduleUrl: string): string {
   if (specifier.startsWith("/@fs/")) return pathToFileURL(specifier.slice(4)).href;
   if (!/^\.{0,2}\//.test(specifier) || !moduleUrl.startsWith("file:")) return specifier;
@@ -56,7 +56,7 @@ export function resolveSpecifier(specifier: string, moduleUrl: string): string {
   return specifier.startsWith("/") ? fromProjectRoot(specifier, moduleUrl) : url.href;
 }
 
-// vite writes `/src/x.ts` for a file under the root of the project, some folder above.
+// vite writes `/src/x.ts` relative to the project root, so try each ancestor folder.
 function fromProjectRoot(specifier: string, moduleUrl: string): string {
   for (let folder = new URL(".", moduleUrl); ; folder = new URL("..", folder)) {
     const found = existingFile(fileURLToPath(new URL(`.${specifier}`, folder)));

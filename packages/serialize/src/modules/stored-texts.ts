@@ -1,11 +1,11 @@
-// The texts that this thread loads in place of the files of some modules, whatever has become of those.
-// Does not know where they come from, nor how node is made to load them.
+// The stored sources that this thread loads instead of module files, which may have changed or been
+// deleted.
 import { existsSync } from "node:fs";
 
-/** By the path of the module. */
+/** The sources by module path. */
 export const storedTexts = new Map<string, Uint8Array>();
 
-/** Whether there is something to load under that path. */
+/** Whether a path has a stored source or an existing file. */
 export const isLoadable = (path: string): boolean => storedTexts.has(path) || existsSync(path);
 
 export function storedText(path: string): string | undefined {

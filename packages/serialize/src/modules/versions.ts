@@ -1,6 +1,5 @@
-// Fingerprints of module files, so that a client and a worker can tell that they mean the same
-// code. A file keeps the fingerprint it had when this process first saw it, because that is what
-// this process has loaded.
+// Hashes module files, so that a client and a worker can verify that they have the same code. Each file's
+// hash is fixed when this process first sees it, because that is the version it loads.
 
 import { hash as digest } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -31,8 +30,8 @@ export function firstSeenHash(url: string): string | undefined {
 }
 
 /**
- * Like {@link firstSeenHash}, knowing the source that was really loaded. Plain JavaScript that
- * differs from its file, when the file is younger than this process, was edited after loading.
+ * Like {@link firstSeenHash}, but detects edits made after loading. If a JavaScript file is newer than this
+ * process and differs from the loaded `source`, the source is hashed instead.
  */
 export function loadedHash(url: string, source: string): string | undefined {
   const path = filePath(url);
@@ -45,16 +44,16 @@ export function loadedHash(url: string, source: string): string | undefined {
       seen.set(path, digest("sha256", source));
     }
   } catch {
-    // The file is gone; the other process will say so.
+    // The file no longer exists, which the receiver will report.
     return undefined;
   }
   return firstSeenHash(url);
 }
 
 /**
- * Notes that this process is going to load that version of a module, whatever its file has.
+ * Records the version of a module that this process will load, regardless of the file's content.
  *
- * @throws FunctionShipError if it has seen another one
+ * @throws FunctionShipError if this process has already seen another version
  */
 export function expectVersion(path: string, sha256: string): void {
   if (getOrInsert(seen, path, () => sha256) === sha256) return;
@@ -71,7 +70,7 @@ function currentHash(path: string): string | undefined {
   return orElse(() => digest("sha256", readFileSync(path)), undefined);
 }
 
-/** What a module names to import, as a URL; of packages their name and version. */
+/** A module's imports: files as URLs, and packages as name and version. */
 export interface ModuleNames {
   readonly urls: readonly string[];
   readonly packages: readonly string[];
@@ -93,13 +92,13 @@ const typeImports = new RegExp(
   "g",
 );
 
-/** The literal specifiers of a text, static imports and others; one in a comment does no harm. */
+/** Finds the literal specifiers of imports and require calls. False matches in comments are harmless. */
 export function specifiersIn(text: string): string[] {
   const found = text.replace(typeImports, "").matchAll(specifiers);
   return [...new Set(Array.from(found, ([, , specifier]) => specifier as string))];
 }
 
-/** Tells files from packages; what belongs to node itself is neither. */
+/** Sorts specifiers into files and packages, dropping Node's built-in modules. */
 export function namedModules(names: readonly string[], parentUrl: string): ModuleNames {
   const urls: string[] = [];
   const packages: string[] = [];
@@ -115,14 +114,14 @@ export function namedModules(names: readonly string[], parentUrl: string): Modul
 
 const imported = new Map<string, ModuleNames>();
 
-/** What a file imports, as it was when this process first looked. */
+/** Returns a file's imports, cached from the first read. */
 export function importsOf(url: string): ModuleNames {
   return getOrInsert(imported, url, () => namedModules(specifiersIn(textOf(url)), url));
 }
 
 const gathered = new LruMap<string, NeededModules>(serializeLimits.packedCode);
 
-/** All that is reached from these modules, themselves included. */
+/** Returns these modules and their transitive imports. */
 export function neededModules({ urls, packages }: ModuleNames): NeededModules {
   const key = [...urls, "", ...packages].join("\n");
   const known = gathered.get(key);
@@ -146,7 +145,7 @@ export function neededModules({ urls, packages }: ModuleNames): NeededModules {
 function textOf(url: string): string {
   const path = filePath(url);
   if (path === undefined || !/\.[cm]?[jt]sx?$/.test(path)) return "";
-  // Whoever imports it will say that it is missing.
+  // A missing file is reported when it is imported.
   return storedText(path) ?? orElse(() => readFileSync(path, "utf8"), "");
 }
 
@@ -174,7 +173,7 @@ function versionIn(folder: string): string | undefined {
   return versions.get(folder);
 }
 
-/** An update of acme is no change of the user's code: our packages keep the version of the first run folders. */
+/** Pins acme's packages to the version in the earliest run folders, so that upgrading acme is not a code change. */
 export const withoutOurVersion = (id: string) => id.replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
 
 function readVersion(path: string): string | undefined {
@@ -183,7 +182,7 @@ function readVersion(path: string): string | undefined {
     const { name, version } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
     return withoutOurVersion(`${name}@${version}`);
   } catch {
-    // A package that cannot be read is known by its place.
+    // Identify an unreadable package by its path.
     return pathToFileURL(path).href;
   }
 }
@@ -191,22 +190,19 @@ function readVersion(path: string): string | undefined {
 /** URL and SHA-256 of files, as the sender has loaded them. */
 export type SentVersions = readonly (readonly [url: string, sha256: string])[];
 
-/**
- * Notes what a module and all that it imports are at this moment: when it is about to be imported.
- * Later edits are changes to what this process has loaded.
- */
+/** Records the hashes of a module and its imports just before it is imported, so that later edits are detected. */
 export function noteVersions(specifier: string, parentUrl: string): void {
   neededModules(namedModules([specifier], parentUrl));
 }
 
-/** Of what another process has sent: whether it is such a list. */
+/** Validates a list of versions received from another process. */
 export const areVersions = (sent: unknown): sent is SentVersions =>
   Array.isArray(sent) &&
   sent.every(
     (one) => Array.isArray(one) && typeof one[0] === "string" && typeof one[1] === "string",
   );
 
-/** A file that is missing has no version: importing it will tell. */
+/** Whether the local files match the sender's. Missing files pass, and fail later on import. */
 export function areSame(sent: SentVersions): boolean {
   return sent.every(([url, sha256]) => (firstSeenHash(urlHere(url)) ?? sha256) === sha256);
 }

@@ -1,6 +1,6 @@
-// Collects the buffers of one document and lays their bytes out in segments.
-// Views of one ArrayBuffer whose ranges overlap keep sharing memory; only viewed bytes travel,
-// and large segments become frames that alias the user's memory instead of copying it.
+// Lays out a document's buffers as segments, and reads them back. Overlapping views of one ArrayBuffer keep
+// sharing memory, and only viewed bytes are sent. Large segments become frames that alias the user's
+// memory.
 import { addTo } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { badDocument } from "./document.js";
@@ -21,12 +21,12 @@ export class BufferCollector {
   readonly #own: (bytes: Uint8Array) => Uint8Array;
   readonly #ranges = new Map<ArrayBufferLike, Range[]>();
 
-  /** @param own - gives what travels in place of memory that belongs to the user */
+  /** @param own - may replace a large segment of the user's memory with a copy */
   constructor(own: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes) {
     this.#own = own;
   }
 
-  /** Notes that `node` stands for a part of `buffer`, its place to be filled in later. */
+  /** Records that a node refers to a range of `buffer`. `layOut` fills in the node's segment and offset. */
   add(buffer: ArrayBufferLike, range: Range): void {
     addTo(this.#ranges, buffer, range);
   }

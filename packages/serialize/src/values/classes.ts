@@ -1,16 +1,15 @@
-// What is known of classes beyond their text: how users said that instances travel, the way out for
-// private state, and the identity under which a class goes by value, so that what comes back is of
-// the very class that was sent. Only remembers; how a class is packed or made is not known here.
+// Tracks the custom encodings that users register for classes with private state, and the identities of
+// classes sent by value. The identity ensures that a returned instance belongs to the original class.
 import { types } from "node:util";
 import { wrongArgument } from "@acme/protocol";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 
-/** How instances of a class are taken apart here and put together in another process. */
+/** How to serialize and deserialize instances of a class. */
 export interface ClassEncoding<T extends object> {
-  /** Gives data that can travel. */
+  /** Converts an instance to serializable data. */
   readonly encode: (instance: T) => unknown;
-  /** Makes an instance of them in the other process. */
+  /** Creates an instance from that data in the receiving process. */
   readonly decode: (data: never) => T;
 }
 
@@ -22,7 +21,7 @@ export interface StoredEncoding {
 
 const registryKey = Symbol.for("acme.serialize.classes");
 
-/** By prototype. Shared by all copies of this package in the process: a worker has one of its own. */
+/** Returns the encodings by prototype. The map is global, because a worker has its own copy of this package. */
 function registry(): Map<object, StoredEncoding> {
   const shared = globalThis as { [registryKey]?: Map<object, StoredEncoding> };
   shared[registryKey] ??= new Map();
@@ -74,15 +73,15 @@ function refuseWrong(
   }
 }
 
-/** Per class the frames of what was said of it, on their way to another process. */
+/** The serialized registration of each class. */
 export type SentClasses = readonly (readonly Uint8Array[])[];
 
-/** Whether another process has sent such a list. */
+/** Validates a list of classes received from another process. */
 export const areClasses = (sent: unknown): sent is SentClasses =>
   Array.isArray(sent) &&
   sent.every((frames) => Array.isArray(frames) && frames.every(types.isUint8Array));
 
-/** All that were registered in this process. */
+/** Returns the classes registered in this process. */
 export const registeredClasses = (): readonly StoredEncoding[] => [...registry().values()];
 
 /** The registered encoding of a value's own class. */
@@ -93,24 +92,24 @@ export function customEncoding(value: object): StoredEncoding | undefined {
 
 const received = new WeakMap<object, string>();
 const made = new LruMap<string, object>(serializeLimits.loadedClasses, serializeLimits.loadedBytes);
-/** One that had to make room for its data stays the same class for whoever still has it. */
+/** Weak references, so that a class evicted from `made` keeps its identity while it is still in use. */
 const stillUsed = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 const own = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 const firstVersions = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 
-/** The identity of a class that came from another process: it keeps it when it is sent on. */
+/** Returns the identity of a received class, which it keeps when forwarded. */
 export function receivedIdentity(target: object): string | undefined {
   return received.get(target);
 }
 
-/** The class of an identity: what comes back to where it was sent from is the very same class. */
+/** Looks up a class by identity. In the process that defined it, this returns the original class. */
 export function knownClass(identity: string): object | undefined {
   return own.get(identity)?.deref() ?? made.get(identity) ?? stillUsed.get(identity)?.deref();
 }
 
 /**
- * The identity of a class of this process, noted for when it comes back: what it is, which stays,
- * and `version`, a hash of it with all that it holds now.
+ * Returns and records the identity of a class defined in this process. It consists of a stable origin and
+ * `version`, a hash of the class and its current state.
  */
 export function ownIdentity(target: object, place: string, version: string): string {
   const identity = `${originOf(target, place)} ${version}`;
@@ -119,9 +118,9 @@ export function ownIdentity(target: object, place: string, version: string): str
 }
 
 /**
- * Notes a class that was made here from the text of another process.
+ * Caches a class that was rebuilt from received source.
  *
- * @param bytes - of the value that it came with, all of which it may hold
+ * @param bytes - the size of the value that contained the class, all of which it may retain
  */
 export function rememberReceived(target: object, identity: string, bytes: number): void {
   made.set(identity, target);
@@ -142,7 +141,7 @@ const classesAt = new Map<string, number>();
 function originOf(target: object, place: string): string {
   let origin = places.get(target);
   if (origin === undefined) {
-    // One text makes many classes when it stands in a function, as a mixin does.
+    // A class expression inside a function, such as a mixin, creates many classes at one location.
     const count = classesAt.get(place) ?? 0;
     classesAt.set(place, count + 1);
     origin = `${place}#${count}`;
@@ -153,7 +152,8 @@ function originOf(target: object, place: string): string {
 
 const ordinary = Function.prototype[Symbol.hasInstance];
 
-// Instances that were made before a static counter went on are instances all the same.
+// Makes `instanceof` accept other versions of the class, such as those sent before a static counter
+// changed.
 function recogniseVersions(target: object): void {
   if (Reflect.get(target, Symbol.hasInstance) !== ordinary) return;
   Object.defineProperty(target, Symbol.hasInstance, { value: isOfAnyVersion, configurable: true });

@@ -1,6 +1,6 @@
-// Reads a value document back into values. Plain arrays and objects are completed in place;
-// everything shared is made once, as an empty shell first, so that cycles close by themselves.
-// How functions are made is told from outside.
+// Decodes a value document. Plain arrays and objects are completed in place. Shared values are first
+// created empty and filled in later, which resolves cycles. The caller supplies the code that rebuilds
+// functions.
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
 import { SegmentReader } from "./buffers.js";
@@ -14,31 +14,31 @@ import {
 } from "./document.js";
 import { errorConstructor } from "./object-kinds.js";
 
-/** What reading a document may be told. */
+/** Options for decoding a value. */
 export interface DecodeOptions {
-  /** Gives the value behind the key of a remote value; without it such values are refused. */
+  /** Returns the remote value for a key. Without this option, remote values cause an error. */
   readonly resolveRef?: ((key: string) => unknown) | undefined;
   /**
-   * True (default): buffers are private copies. False: large ones may alias the frames, which
-   * must then stay unchanged; only for read-only use.
+   * Whether buffers are private copies. Default true. If false, large buffers may alias the frames, and
+   * both must be treated as read-only.
    */
   readonly copyBuffers?: boolean | undefined;
-  /** True: a value with functions or classes inside is refused, so that nothing in it can run. */
+  /** Whether to reject values that contain functions or classes, so that decoding cannot run code. */
   readonly onlyData?: boolean | undefined;
   /**
-   * True: nothing in it runs either, but the data around code is read. Functions and classes become
-   * stand-ins that do nothing, and what they would have made is an instance of such a class.
+   * Whether to decode the data without running any code. Functions and classes become an inert placeholder
+   * class, and the objects that they would have created become its instances.
    */
   readonly skipsCode?: boolean | undefined;
 }
 
-/** With per-task values for the item placeholders of a call template. */
+/** Decode options, plus the per-task values for a template's item placeholders. */
 export type ReadOptions = DecodeOptions & { readonly items?: readonly unknown[] };
 
 /** Makes the function or class of a table entry. */
 type FunctionMaker = (decoder: GraphDecoder, index: number, node: unknown[]) => unknown;
 
-/** A value just made, and what completes it once others can already refer to it. */
+/** A newly created value, and a function that fills it in once it can be referenced. */
 interface Opened {
   readonly value: unknown;
   readonly fill?: (() => void) | undefined;
@@ -92,10 +92,7 @@ export class GraphDecoder {
     return node;
   }
 
-  /**
-   * Decodes a node and hands it over, at once or, when it is a class still being evaluated,
-   * as soon as that class exists.
-   */
+  /** Decodes a node and passes the value to `put`. For a class still being evaluated, `put` is called afterwards. */
   assign(node: DocumentNode, put: (value: unknown) => void): void {
     const waiting = this.#waiting(node);
     if (waiting === undefined) put(this.decode(node));
@@ -109,17 +106,17 @@ export class GraphDecoder {
     return value === unmade ? undefined : value;
   }
 
-  /** Puts off completing a value; `drain` does it. */
+  /** Defers filling in a value until `drain` is called. */
   later(fill: () => void): void {
     this.#queue.push(fill);
   }
 
-  /** Completes every value that was put off. */
+  /** Fills in all deferred values. */
   drain(): void {
     for (let fill = this.#queue.pop(); fill !== undefined; fill = this.#queue.pop()) fill();
   }
 
-  /** Runs the evaluation of a class; references to it meanwhile wait for its end. */
+  /** Evaluates a class. References to it are resolved when the evaluation finishes. */
   evaluate(index: number, make: () => unknown): unknown {
     const waiters: ((made: unknown) => void)[] = [];
     this.#evaluating.set(index, waiters);
@@ -188,7 +185,7 @@ function cyclicClass(): FunctionShipError {
   });
 }
 
-/** Stands for code that was not loaded. */
+/** A placeholder for code that was not loaded. */
 export class Skipped {}
 
 export const holdsCode = (): FunctionShipError =>
@@ -196,7 +193,7 @@ export const holdsCode = (): FunctionShipError =>
 
 type Node = readonly unknown[];
 
-/** Opens any special node except references to the table. */
+/** Creates the value of any special node other than a table reference. */
 export function openSpecial(decoder: GraphDecoder, node: Node): Opened {
   const scalar = openScalar(decoder, node);
   return scalar ?? openContainer(decoder, node);
@@ -206,7 +203,7 @@ function openScalar(decoder: GraphDecoder, node: Node): Opened | undefined {
   const [, kind, first, second, third, fourth] = node;
   if (kind === tag.constructed || kind === tag.custom || kind === tag.remote) {
     if (decoder.options.skipsCode) return { value: new Skipped() };
-    // They call what the document names, which may be a built-in function.
+    // These nodes call a function named by the document, which could be any built-in.
     if (decoder.options.onlyData && kind !== tag.remote) throw holdsCode();
   }
   switch (kind) {
@@ -367,7 +364,7 @@ function openContainer(decoder: GraphDecoder, node: Node): Opened {
   }
 }
 
-// The usual case, a class that exists by now, avoids the slow change of prototype.
+// If the class already exists, as it usually does, this avoids the slow `Object.setPrototypeOf`.
 function openInstance(decoder: GraphDecoder, prototype: DocumentNode, bag: DocumentNode): Opened {
   const made = decoder.made(prototype);
   if (typeof made === "function") {
@@ -393,7 +390,7 @@ function fillInstance(
   fillBag(decoder, value, bag);
 }
 
-/** Gives an object the properties of a bag. */
+/** Defines an object's properties from their encoded form (a "bag"). */
 export function fillBag(decoder: GraphDecoder, value: object, bag: DocumentNode): void {
   if (Array.isArray(bag)) {
     for (let at = 0; at < bag.length; at += 3) {

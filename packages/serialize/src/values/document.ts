@@ -29,7 +29,7 @@ export const tag = {
   negativeZero: 5,
   /** [hexadecimal text] */
   bigint: 6,
-  /** [UTF-16 little-endian bytes]: text that is not well-formed Unicode. */
+  /** [UTF-16 little-endian bytes]: a string that is not well-formed Unicode. */
   text: 7,
   /** [key]: Symbol.for(key) */
   symbol: 8,
@@ -73,26 +73,26 @@ export const tag = {
   bound: 27,
   /** [key, factory node] */
   perWorker: 28,
-  /** [function node]: a constant made again by calling its initialiser. */
+  /** [function node]: a constant that is recreated by calling its initialiser. */
   recreate: 29,
   /** [decoder node, data node]: see registerClass. */
   custom: 30,
-  /** [[url, SHA-256] of files, packages with versions]: what the functions of a document import. */
+  /** [[url, SHA-256] of files, packages with versions]: the imports of a document's functions. */
   modules: 31,
-  /** [class node, arguments]: a built-in object that its class makes again. */
+  /** [class node, arguments]: a built-in object that is recreated by its constructor. */
   constructed: 32,
 } as const;
 
 /** A node of a document: any plain msgpack value. */
 export type DocumentNode = unknown;
 
-/** Something whose slots nodes are written into while a document is built or read. */
+/** An array or object that holds nodes. */
 export type Container = Record<string | number, unknown>;
 
 /** How a CommonJS module becomes a namespace; compilers disagree. */
 export type Interop = "none" | "esbuild" | "esbuildNode" | "star" | "default";
 
-/** How the other process gets one imported name. */
+/** How the receiver obtains one imported name. */
 export interface ImportRecord {
   /** The name inside the function. */
   readonly local: string;
@@ -105,19 +105,18 @@ export interface ImportRecord {
 }
 
 /**
- * Names that texts of functions use once they have left their place: for `import.meta` (as long as it, on
- * purpose), for the parent of a class (it itself, not the expression that gave it), and for the property
- * that holds a variable which functions share.
+ * Identifiers used in rewritten source. `meta` replaces `import.meta`, and has the same length on purpose.
+ * `parent` replaces a class's `extends` expression. `held` is the property of a shared variable's holder.
  */
 export const shippedNames = {
   meta: "acme__$meta",
   parent: "acme__parent",
   held: "now",
-  /** First parameter of the setter around such a text; it assigns nothing of users. */
+  /** The first parameter of the generated setter. It marks the setter's assignments as not being user code. */
   setter: "acme$name",
 } as const;
 
-/** How to make a function again from its text; the fields are on the wire. */
+/** The data needed to rebuild a function from source. These fields are part of the wire format. */
 export interface SourceRecord {
   readonly name: string;
   readonly before: string;
@@ -125,10 +124,10 @@ export interface SourceRecord {
   readonly after: string;
   /** file: URL of the original module, or what V8 called the script. */
   readonly url: string;
-  /** Zero-based place of the text in the author's file. */
+  /** The zero-based position of the function in the original file. */
   readonly line: number;
   readonly column: number;
-  /** True when the place is the author's, found through a source map of the sender's loader. */
+  /** Whether the sender has already translated the position through a source map. */
   readonly mapped: boolean;
   readonly strict: boolean;
   readonly isClass: boolean;
@@ -140,13 +139,13 @@ export interface SourceRecord {
   readonly provided: readonly string[];
   /** Free names a class needs while it is evaluated. */
   readonly eager: readonly string[];
-  /** True when the text calls import(): its loader must be ready before. */
+  /** Whether the source calls import(), so that module loaders must be set up before it runs. */
   readonly importsLater: boolean;
   /** Identity of a class across documents; null for functions. */
   readonly classId: string | null;
 }
 
-/** An export of a module, as it stands in a document. */
+/** A reference to a module's export. */
 export interface ReferenceRecord {
   readonly name: string;
   readonly url: string;
@@ -155,17 +154,16 @@ export interface ReferenceRecord {
   readonly sha256: string | null;
 }
 
-/** What the prototype of a function inherits from: that of another function, or any object. */
+/** The parent of a function's prototype: either the prototype of the function `base`, or the object `parent`. */
 export interface Inheritance {
   readonly base?: { readonly prototype: object };
-  /** True when the function itself inherits from the other, as classes do. */
+  /** Whether the function also inherits static members from `base`, as classes do. */
   readonly statics?: boolean;
   readonly parent?: object | null;
 }
 
-// It sees plain msgpack types alone, because the walk in front of it has replaced the rest; so the
-// costly reference tracking of msgpackr stays off. Without its native part, which takes 18 ms and 7 MB
-// in each thread.
+// The encoder has already replaced everything but plain msgpack types, so msgpackr's costly reference
+// tracking is off. This codec omits the native addon, which costs 18 ms and 7 MB per thread.
 const settings: ConstructorParameters<typeof Packr>[0] = {
   useRecords: false,
   mapsAsObjects: true,
@@ -191,7 +189,7 @@ export interface GraphDocument {
 
 type ValueDocument = { plain: true; value: unknown } | ({ plain: false } & GraphDocument);
 
-/** Packs data that msgpack keeps exactly. */
+/** Packs data that msgpack represents exactly. */
 export function packPlain(value: unknown): Uint8Array {
   return valueCodec.pack([shape.plain, value]);
 }
@@ -222,7 +220,7 @@ function unpack(frame: Uint8Array, what: string): unknown {
   try {
     return reader.codec.unpack(privateBytes(frame));
   } catch (cause) {
-    // Lets go of the bytes and of what was half read.
+    // Release the input and the partly decoded value.
     reader.clearSource();
     throw badDocument(`${what} is not msgpack`, cause);
   }
@@ -237,7 +235,7 @@ const plainReader: Reader = { codec: valueCodec, clearSource };
 let nativeReader: Reader | undefined;
 const byteOrderMark = Buffer.from("\ufeff");
 
-/** The native part reads much text in a third of the time, and keeps a byte order mark in front. */
+/** Selects a decoder. The native decoder is three times faster on text, and preserves a leading byte order mark. */
 function readerFor(frame: Uint8Array): Reader {
   const { length } = frame;
   const isPlain =
@@ -271,7 +269,7 @@ export function badDocument(why: string, cause?: unknown): FunctionShipError {
   });
 }
 
-/** What a decoder stumbled over in a document that no encoder made: one kind of error for all. */
+/** Converts any error caused by a malformed document to BAD_DOCUMENT. */
 export function asBadDocument(error: unknown): unknown {
   if (isAcmeError(error) || !(error instanceof Error)) return error;
   return badDocument(`${error.name}: ${error.message}`, error);
@@ -283,8 +281,8 @@ function privateBytes(frame: Uint8Array): Uint8Array {
 }
 
 /**
- * SHA-256 of frames in hexadecimal; the same in every process that encodes the same thing. Lengths are
- * hashed too, so that the same bytes cut otherwise are something else.
+ * Returns the SHA-256 of the frames in hexadecimal. Frame lengths are included, so that splitting the same
+ * bytes differently changes the hash.
  */
 export function hashFrames(frames: readonly Uint8Array[], seed: Uint8Array | string = ""): string {
   const hash = createHash("sha256").update(seed);

@@ -1,5 +1,5 @@
-// The part of the walk for everything beyond plain arrays and objects: dates, collections,
-// buffers, errors, class instances, and the refusal of what lives in one process only.
+// Encodes objects other than plain arrays and objects: dates, collections, buffers, errors and class
+// instances. Rejects objects that are tied to this process.
 import { types } from "node:util";
 import {
   type BuiltinReference,
@@ -29,20 +29,20 @@ import {
 } from "./object-kinds.js";
 import { isOrdinaryKey } from "./plain.js";
 
-/** The walk over a value, as far as objects have to do with it. */
+/** The parts of the encoder that this file uses. */
 export interface ValueWalk {
   readonly buffers: BufferCollector;
-  /** What the `encode` of its class made of an instance at an earlier moment. */
+  /** Provides the results of custom `encode` functions that were recorded earlier. */
   readonly snapshot: { formOf(value: object): unknown } | undefined;
   /** Writes a child, keeping track of where it is for messages. */
   child(parent: Container, key: string | number, step: Step, value: unknown, depth: number): void;
   /** A node for a function or class. */
   functionNode(target: object): DocumentNode;
-  /** An error that names how the walk came here. */
+  /** Returns an error that includes the current path. */
   refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError;
 }
 
-/** A container the walk is about to write, and where. */
+/** An object to encode, and the slot for its node. */
 interface Visit {
   readonly parent: Container;
   readonly key: string | number;
@@ -50,7 +50,7 @@ interface Visit {
   readonly depth: number;
 }
 
-/** Writes the node of any object the plain cases did not take. */
+/** Encodes any object that is not a plain array or plain object. */
 export function encodeExotic(encoder: ValueWalk, visit: Visit): void {
   const { value, parent, key } = visit;
   const builtin = builtinReference(value);
@@ -125,7 +125,7 @@ function encodeNative(encoder: ValueWalk, visit: Visit, base: NativeBase): void 
 export function isBuiltinPrototype(prototype: unknown): boolean {
   const kind: unknown = (prototype as { constructor?: unknown } | null)?.constructor;
   if (builtinReference(kind) !== undefined) return true;
-  // The Date of another realm is as native as ours.
+  // Built-in classes of other realms also count.
   return typeof kind === "function" && isNativeText(Function.prototype.toString.call(kind));
 }
 
@@ -282,7 +282,7 @@ function refuseUnreadable(encoder: ValueWalk, value: object): void {
   );
 }
 
-/** The class that keeps state of an instance to itself, by a private member or because it is node's. */
+/** Finds a class in the prototype chain whose state is inaccessible, because it is private or built in. */
 export function unreadable(
   value: object,
 ): { readonly kind: { readonly name: string }; privateMember: string | undefined } | undefined {
@@ -328,7 +328,7 @@ function* constructorsOf(value: object): Generator<{ readonly name: string }> {
   }
 }
 
-/** Writes entries as a bag node. */
+/** Encodes properties as a "bag": a plain object if possible, or else a flat list of key, value and enumerability. */
 export function encodeBag(
   encoder: ValueWalk,
   entries: readonly OwnEntry[],

@@ -1,6 +1,6 @@
-// The walk that turns any value into the nodes of a value document: values given to a task and
-// values captured by a function alike, so that identity and cycles hold across both.
-// It is synchronous; functions are noted as pending and described by whoever runs the walk.
+// Walks an object graph and encodes it as a value document. Data and captured values use the same walk, so
+// identity and cycles are preserved across both. The walk is synchronous, and leaves functions pending for
+// the caller to describe.
 import { types } from "node:util";
 import { builtinReference } from "../inspect/builtins.js";
 import { serializeLimits } from "../limits.js";
@@ -30,31 +30,31 @@ interface Deferred {
   readonly path: readonly Step[];
 }
 
-/** What a walk may be told. */
+/** Options for the encoder. */
 export interface WalkOptions {
-  /** Gives the key of a value that lives elsewhere (a future), undefined for all others. */
+  /** Returns the key of a remote value such as a future, or undefined for other values. */
   readonly refOf?: ((value: object) => string | undefined) | undefined;
-  /** Copies a large buffer, which would otherwise be sent as it is then; small ones are copied anyway. */
+  /** Copies a large buffer, so that later changes to it are not sent. Small buffers are always copied. */
   readonly ownBytes?: ((bytes: Uint8Array) => Uint8Array) | undefined;
-  /** Keeps what was taken of values at an earlier moment. */
+  /** A snapshot taken earlier of the values. */
   readonly snapshot?: ValueWalk["snapshot"];
-  /** A function has returned the values, so that other advice helps where one cannot travel. */
+  /** Whether the values are task results, which changes the advice in error messages. */
   readonly isResult?: boolean | undefined;
 }
 
-/** A value ready to travel. Frames alias the memory of the buffers they came from. */
+/** A serialized value. Its frames alias the memory of the original buffers. */
 export interface EncodedValue {
   /** The document, then the large buffers it refers to. */
   readonly frames: readonly Uint8Array[];
   /** Keys of remote values (futures) met inside, in order, possibly repeated. */
   readonly refs: readonly string[];
-  /** What a user should know about functions inside. */
+  /** Warnings about the functions in the value. */
   readonly warnings: readonly FunctionWarning[];
 }
 
 const none: readonly never[] = [];
 
-/** Of the way to what is refused for its size. */
+/** The number of path steps shown in a CAPTURE_SIZE error. */
 const shownSteps = 3;
 
 /** Builds one document. */
@@ -103,7 +103,10 @@ export class GraphEncoder implements ValueWalk {
     return this.#functions.map((index) => this.#table[index]);
   }
 
-  /** Encodes into a slot that lives on, so that later sharing can still move the node. */
+  /**
+   * Encodes into `parent[key]`. The slot must stay valid, because it is rewritten if the value proves to be
+   * shared.
+   */
   put(parent: Container, key: string | number, value: unknown, path: readonly Step[]): void {
     this.walkBy(path, () => this.write(parent, key, value, 0));
   }
@@ -113,21 +116,21 @@ export class GraphEncoder implements ValueWalk {
     this.#table[index] = node;
   }
 
-  /** Adds a function entry that stands for no value of this process; gives a node for it. */
+  /** Adds a function entry that has no corresponding object, and returns a reference to it. */
   addEntry(node: DocumentNode): DocumentNode {
     const index = this.#table.push(node) - 1;
     this.#functions.push(index);
     return [mark, tag.ref, index];
   }
 
-  /** Runs a part of the walk as if it had come by `path`. */
+  /** Runs `walk` with `path` as the current path. */
   walkBy(path: readonly Step[], walk: () => void): void {
     this.#path = [...path];
     walk();
     this.#drain();
   }
 
-  /** The table index of a function or class, pending it at first sight. */
+  /** Returns a reference to a function's table entry. A new function is added to `pending`. */
   functionNode(target: object, path: readonly Step[] = this.#path): DocumentNode {
     const known = this.#slots.get(target);
     if (known !== undefined) return [mark, tag.ref, this.#indices[known]];
@@ -174,7 +177,7 @@ export class GraphEncoder implements ValueWalk {
     this.#path.pop();
   }
 
-  /** An error that names how the walk came here. */
+  /** Returns an error that includes the current path. */
   refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError {
     const { isResult = false } = this.#options;
     const said = typeof advice === "string" ? { given: advice, returned: advice } : advice;
@@ -183,7 +186,7 @@ export class GraphEncoder implements ValueWalk {
   }
 
   #tooManyFunctions(): FunctionShipError {
-    // What leads from one function of a library to the next helps nobody.
+    // Truncate the path, since the steps inside a library are not helpful.
     this.#path.length = Math.min(this.#path.length, shownSteps);
     return this.refuse(
       "CAPTURE_SIZE",
@@ -242,8 +245,8 @@ export class GraphEncoder implements ValueWalk {
     this.#indices.push(index);
   }
 
-  // Every node is put in its place before its children are walked, so that it can be moved to the
-  // table when it is met again, even from below itself.
+  // Moves a node to the table when its value is seen again. Nodes are stored before their children are
+  // walked, so this also works for cycles.
   #share(slot: number): DocumentNode {
     const index = this.#indices[slot] as number;
     if (index >= 0) return [mark, tag.ref, index];
@@ -316,7 +319,7 @@ export class GraphEncoder implements ValueWalk {
   }
 }
 
-/** Wraps data that msgpack keeps exactly. */
+/** Encodes data that msgpack represents exactly. */
 export function plainValue(value: unknown): EncodedValue {
   return { frames: [packPlain(value)], refs: none, warnings: none };
 }

@@ -1,18 +1,17 @@
-// Gives objects that msgpackr has read the layout that they have in a program. As read, one of 20 fields or
-// more is a hash table to V8, and a loop that reads a model's parameters from it takes 20 times as long.
-// Decides about speed alone, never about meaning.
+// Restores fast property access on decoded objects, without changing their values. V8 stores objects with
+// 20 or more fields from msgpackr as hash tables, which makes a loop over model parameters 20 times slower.
 import { serializeLimits } from "../limits.js";
 
-/** From so many fields on V8 makes a hash table of an object that is filled key by key. */
+/** V8 turns an object that is filled key by key into a hash table at this many fields. */
 const hashedFields = 20;
-/** Of a field in msgpack. */
+/** The minimum encoded size of a field in msgpack. */
 const leastFieldBytes = 3;
 
 type Fields = Record<string, unknown>;
 
 /**
- * @param tree - as read: nobody else has it, and no part stands in it twice
- * @param bytes - of what it was read from
+ * @param tree - freshly decoded data, with no outside references and no shared parts
+ * @param bytes - its encoded size
  */
 export function withFastLayout(tree: unknown, bytes: number): unknown {
   if (bytes < hashedFields * leastFieldBytes || bytes > serializeLimits.laidOutBytes) return tree;
@@ -22,10 +21,10 @@ export function withFastLayout(tree: unknown, bytes: number): unknown {
 function visit(node: unknown, budget: { left: number }): unknown {
   if (--budget.left < 0 || typeof node !== "object" || node === null) return node;
   if (Array.isArray(node)) {
-    // A long list would use up what is meant for the parameters beside it.
+    // Limit each array, so that a long list does not use up the budget for neighbouring objects.
     const end = Math.min(node.length, serializeLimits.laidOutFields);
     for (let at = 0; at < end && budget.left-- > 0; at++) {
-      // Where `node[at]` meets lists of all kinds, V8 turns each number of a list into an object.
+      // A plain `node[at]` that sees many array kinds would make V8 box the elements of numeric arrays.
       const item: unknown = Reflect.get(node, at);
       if (typeof item === "object") node[at] = visit(item, budget);
     }

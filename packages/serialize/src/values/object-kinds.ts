@@ -1,11 +1,11 @@
-// Names the built-in kind an object is made of, whatever class extends it, and which of its own
-// properties are not part of that kind.
+// Classifies objects for serialization: their built-in base type, their additional properties, and whether
+// they are tied to this process.
 import { EventEmitter } from "node:events";
 import { Duplex, Readable } from "node:stream";
 import { types } from "node:util";
 import { isNativeText } from "../inspect/builtins.js";
 
-/** A built-in kind and what the object carries besides. */
+/** An object's built-in base type and its additional properties. */
 export interface NativeBase {
   readonly prototype: object;
   readonly entries: readonly OwnEntry[];
@@ -23,7 +23,7 @@ export const errorConstructors = {
   AggregateError,
 } as const;
 
-/** Names of the built-in error constructors that survive by class. */
+/** The built-in error classes that serialization preserves. */
 type ErrorConstructorName = keyof typeof errorConstructors;
 
 /** The built-in error constructor with this name, or Error. */
@@ -98,10 +98,10 @@ function isLastIndex(key: string | symbol): boolean {
   return key === "lastIndex";
 }
 
-/** What to do about a value that cannot travel: given to a function or captured, and returned by one. */
+/** Advice for an unserializable value. `given` applies to arguments and captures, and `returned` to results. */
 export type Advice = string | { readonly given: string; readonly returned: string };
 
-/** What belongs to this process alone: promises, weak collections, running generators, handles. */
+/** Describes an object tied to this process, such as a promise, weak collection, generator or handle. */
 export interface LiveKind {
   readonly what: string;
   readonly hint: Advice;
@@ -136,7 +136,7 @@ const iteratorTags: ReadonlySet<string> = new Set([
   "[object Iterator Helper]",
 ]);
 
-/** The kind of a value that can be told to live here by itself. */
+/** Recognises objects that are tied to this process by their type. Returns undefined for others. */
 export function liveKind(value: object): LiveKind | undefined {
   if (types.isPromise(value)) return awaitIt;
   if (types.isWeakMap(value) || types.isWeakSet(value) || isWeakRef(value)) return weak;
@@ -156,7 +156,7 @@ function isWeakRef(value: object): boolean {
 
 const adviceKey = Symbol.for("acme.advice");
 
-/** What the class of a value says itself of values that cannot travel; undefined for most. */
+/** Returns the advice that an unserializable class defines for itself, if any. */
 export const ownAdvice = (value: object): Advice | undefined =>
   (value as { [adviceKey]?: Advice })[adviceKey];
 
@@ -167,7 +167,7 @@ const readFirst = (how: string): Advice => ({
 
 const stream = readFirst("await text(stream), or buffer(stream), of node:stream/consumers");
 
-/** What to do about objects that hold data, which can be read. */
+/** Advice for live objects whose data can be extracted. */
 const contents: Readonly<Record<string, Advice>> = {
   Response: readFirst("await response.json(), text() or arrayBuffer()"),
   Request: readFirst("request.url, await request.text()"),
@@ -187,7 +187,7 @@ const openThere: Advice = {
   returned: "return the data that it holds or gives, not the object itself",
 };
 
-/** The wording for a handle, by the name of its class. */
+/** Describes a live handle, based on its class name. */
 export function handle(value: object): LiveKind {
   const name: unknown = (value as { constructor?: { name?: unknown } }).constructor?.name;
   const label = typeof name === "string" && name !== "" ? name : "native";
@@ -205,7 +205,7 @@ const localised = (value: { resolvedOptions(): { readonly locale: string } }) =>
   return [options.locale, options];
 };
 
-/** The arguments that make an object of a class again. */
+/** For each supported class, returns the constructor arguments that recreate an instance. */
 const settings = new Map<unknown, Settings>([
   [TextEncoder, () => []],
   [
@@ -226,10 +226,10 @@ const settings = new Map<unknown, Settings>([
   [Intl.Segmenter, localised],
 ]);
 
-/** Classes of our own packages tell their settings themselves. */
+/** The method by which acme's own classes provide their constructor arguments. */
 const settingsKey = Symbol.for("acme.settings");
 
-/** How to make a value again, or undefined if it is none of these, or of a class derived from one. */
+/** Returns the constructor and arguments that recreate a value. Undefined for other classes and for subclasses. */
 export function settingsOf(value: object): { kind: Maker; args: readonly unknown[] } | undefined {
   const prototype: unknown = Object.getPrototypeOf(value);
   const kind = (prototype as { constructor?: Maker } | null)?.constructor;
@@ -257,7 +257,7 @@ export function ownEntries(
     const property = Object.getOwnPropertyDescriptor(value, key);
     if (property === undefined) continue;
     const enumerable = property.enumerable === true;
-    // Hidden accessors and hidden unique symbols belong to the machinery, not to the data.
+    // Non-enumerable accessors and unique symbols are implementation details, not data.
     const hiddenSymbol = typeof key === "symbol" && Symbol.keyFor(key) === undefined;
     if (!enumerable && (hiddenSymbol || !("value" in property))) continue;
     entries.push({ key, value: Reflect.get(value, key), enumerable });

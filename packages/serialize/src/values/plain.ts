@@ -1,5 +1,5 @@
-// Tells whether a value is a tree that msgpack keeps exactly, so that it can be packed as it is.
-// It decides alone about speed, never about meaning: whatever it rejects takes the full walk.
+// Checks whether a value is a tree that msgpack represents exactly, and so can be packed directly. This is
+// only a fast path: rejected values go through the full encoder.
 import { inspect, types } from "node:util";
 import { serializeLimits } from "../limits.js";
 import { mark } from "./document.js";
@@ -19,16 +19,16 @@ export function isWellFormed(text: string): boolean {
   return (text as unknown as WellFormed).isWellFormed();
 }
 
-/** True for what is no object, and comes back from msgpack as it was. */
+/** Whether a value is a primitive that survives msgpack unchanged. */
 export function isPlainPrimitive(value: unknown): boolean {
   if (typeof value === "number") return value !== 0 || 1 / value > 0;
   if (typeof value === "string") return isWellFormed(value);
   return typeof value === "boolean" || value === undefined || value === null;
 }
 
-/** Reusable check: one instance keeps its set of seen containers between values of a batch. */
+/** Checks for plain data. Reuse an instance across a batch to avoid allocating a set for each value. */
 export class PlainCheck {
-  /** Below the root, which is most often the only one. A cycle through it is seen one turn later. */
+  /** Visited containers. The root is omitted for speed, so a cycle through it is detected one pass later. */
   readonly #seen = new Set<object>();
 
   /** True when `value` is a tree of plain data; shared or cyclic data is not a tree. */
@@ -77,7 +77,7 @@ export function isOrdinaryKey(key: string): boolean {
   return key !== "__proto__" && isWellFormed(key);
 }
 
-/** True when an array without holes carries properties besides its items, as a match does. */
+/** Whether a dense array has non-index properties, as a regex match does. */
 export function hasNamedProperties(array: readonly unknown[]): boolean {
   if (array.length > serializeLimits.inspectedArrayLength) {
     // inspect asks V8 for the non-index keys alone: microseconds, where Object.keys takes 0.1 us
@@ -88,7 +88,7 @@ export function hasNamedProperties(array: readonly unknown[]): boolean {
   return Object.keys(array).length !== array.length || getOwnPropertySymbols(array).length > 0;
 }
 
-/** True when an array must be escaped to be told from a special node. */
+/** Whether an array looks like a special node, and so must be escaped. */
 export function looksMarked(array: readonly unknown[]): boolean {
   return array[0] === mark;
 }
