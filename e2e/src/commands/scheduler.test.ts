@@ -103,7 +103,7 @@ it("takes a free port if nobody asked for the one that is taken, and says so", a
   const { stderr } = await scheduler;
   expect(port, stderr).toBeDefined();
   expect(port).not.toBe("8786");
-  expect(stderr).toContain(`port 8786 is taken, so this scheduler has port ${port}; --port asks`);
+  expect(stderr).toContain(`port 8786 is taken, so this scheduler has port ${port}; use --port`);
   expect(stderr).toContain(`Scheduler at: tls://127.0.0.1:${port}`);
 });
 
