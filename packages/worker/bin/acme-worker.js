@@ -1,9 +1,9 @@
 #!/usr/bin/env node
-// Kept in git so that package managers can link the command before the first build.
+// The `acme-worker` command. It is kept in git so that package managers can link it before the first build.
 
-// Batch systems send it before a job ends. Node would open its debugger, through which everybody on
-// this machine could run code as this user: so this comes before all that takes time to load.
+// Batch systems send SIGUSR1 before a job ends. By default Node would open its debugger, letting anyone on
+// the machine run code as this user. So install the handler before any slow import.
 process.on("SIGUSR1", () => {});
-// Whoever reads what it says may leave, and a disk may be full: no reason to end.
+// A closed pipe or a full disk must not stop the worker.
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => {});
 await import("../dist/bundle/cli.js");

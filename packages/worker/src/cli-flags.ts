@@ -1,5 +1,5 @@
-// The flags of `acme-worker`: those of `dask worker`, by the same names. What cannot apply here is
-// refused by name. Describes and checks; options are made of them elsewhere.
+// Defines and validates the flags of `acme-worker`, which have the same names as those of `dask worker`.
+// Unsupported Dask flags are rejected explicitly.
 import type { SecurityFiles } from "@acme/comm";
 import { UsageError } from "@acme/protocol";
 import { Command, InvalidArgumentError, Option } from "commander";
@@ -31,7 +31,7 @@ export interface Flags extends SecurityFiles {
   logLevel: "debug" | "info" | "warn" | "error";
 }
 
-/** The command line; parsing it throws UsageError for what is refused. */
+/** Returns the command line parser, which throws UsageError for unsupported arguments. */
 export function command(): Command {
   const program = new Command("acme-worker")
     .description("Start workers that run the tasks of a scheduler.")
@@ -80,7 +80,7 @@ const withValue = [
   "--dashboard-prefix",
 ];
 
-/** Flags that only Python's worker can follow; asking for what they leave out is fine. */
+/** Rejects flags that only Dask's worker supports. Their `--no-` forms are accepted. */
 function withDasksOwn(program: Command): Command {
   const refuse = (name: string) => () => {
     throw new UsageError(`${name} is an option of dask worker and is not supported`);

@@ -1,5 +1,4 @@
-// From the flags of `acme-worker` to the options of its workers and nannies. Starts nothing.
-// Must not know how flags are read (cli-flags.ts). Corresponds to the body of dask's
+// Converts the flags of `acme-worker` to options for its workers and nannies. Corresponds to Dask's
 // distributed/cli/dask_worker.py.
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -17,11 +16,11 @@ interface Surroundings extends Machine {
   /** Name of the workers if none is given. */
   readonly name: string;
   readonly validate: boolean;
-  /** Where a batch system may have named the GPUs of its job. */
+  /** The environment variables, in which a batch system may list the job's GPUs. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** @throws UsageError and others that name the flag */
+/** Returns the options of each worker. An invalid flag causes an error that names it. */
 export function workersOf(
   flags: Flags,
   { address: scheduler, security, contactFile }: FoundScheduler,
@@ -84,7 +83,7 @@ export function lifetimeMs({ lifetime, lifetimeStagger }: Flags, random: number)
   return Math.max(0, ms + (random * 2 - 1) * staggerMs);
 }
 
-/** dask's rules, in its words. */
+/** Rejects the same flag combinations as Dask. */
 function refuseContradictions(flags: Flags, nworkers: number): void {
   const { listenAddress, contactAddress, workerPort, host, nanny } = flags;
   if (nworkers > 1 && !nanny) {
@@ -137,7 +136,7 @@ function isOwnAddress(host: string): boolean {
   );
 }
 
-/** What each worker has of them; undefined: nobody spoke of any. */
+/** Divides the GPUs among the workers. Undefined without `--gpus`. */
 function gpusOf(flags: Flags, nworkers: number, { environment }: Surroundings) {
   if (flags.gpus === undefined) return undefined;
   const resources = resourcesOf(flags.resources);
@@ -170,9 +169,10 @@ interface WorkerShape {
 }
 
 /**
- * dask's rules: `auto` shares out the cores, a negative number counts down from all of them.
+ * Returns the worker and thread counts by Dask's rules: `auto` divides the cores, and a negative count is
+ * relative to the number of cores.
  *
- * @returns null if the text is no number of workers
+ * @returns null if `nworkers` is invalid
  */
 function workerShape(
   nworkers: string,
@@ -186,7 +186,7 @@ function workerShape(
   return { nworkers: count, nthreads: nthreads ?? Math.max(1, Math.floor(cores / count)) };
 }
 
-/** Few cores: a process each. Many: about as many processes as threads in each. */
+/** Uses one process per core on small machines, and otherwise about as many processes as threads per process. */
 function sharedOut(cores: number): WorkerShape {
   let nworkers = cores <= 4 ? cores : Math.ceil(Math.sqrt(cores));
   while (cores % nworkers !== 0) nworkers += 1;
@@ -194,11 +194,11 @@ function sharedOut(cores: number): WorkerShape {
 }
 
 /**
- * dask's rule: a share of the machine by threads, a fraction of it, or bytes, but never more than
- * there is.
+ * Parses the memory limit as Dask does: `auto` (proportional to threads), a fraction, or a size. The result
+ * is capped at the machine's memory.
  *
- * @returns bytes; null: no limit
- * @throws ConfigError if the text is no size
+ * @returns the limit in bytes, or null for no limit
+ * @throws ConfigError if the text is not a size
  */
 function memoryLimitBytes(
   text: string,
@@ -213,14 +213,16 @@ function memoryLimitBytes(
   return bytes === 0 ? null : Math.min(bytes, memoryBytes);
 }
 
-/** The flags give no ports, or not enough. */
+/** Thrown if a port range is invalid or too small. */
 class PortsError extends AcmeError {
   readonly code = "PORTS";
 }
 
 /**
- * @param taken - by others; grows by what is dealt
- * @returns the ports of each worker, in the order of trying
+ * Divides a port range among the workers.
+ *
+ * @param taken - ports that are already assigned; the new ports are added to it
+ * @returns each worker's ports, in the order to try them
  * @throws PortsError naming the flag
  */
 function dealPorts(flag: string, text: string, nworkers: number, taken: Set<number>): number[][] {
@@ -252,10 +254,9 @@ function portsOf(flag: string, text: string): number[] {
 }
 
 /**
- * What batch systems tell a job of its GPUs; Grid Engine has blanks between.
+ * Returns the CUDA names of the job's GPUs from the environment. Grid Engine separates them with spaces.
  *
- * @param count - how many there should be; whoever gave them knows better
- * @returns their names, as CUDA takes them
+ * @param count - the number of GPUs to assume if the environment does not list them
  */
 export function visibleGpus(count: number, environment: Surroundings["environment"]): string[] {
   const { CUDA_VISIBLE_DEVICES: cuda, SGE_HGR_gpu: gridEngine } = environment;

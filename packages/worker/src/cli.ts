@@ -1,5 +1,5 @@
-// The command `acme-worker`, with the flags of `dask worker`. The only file of this package that
-// may use signals, the environment and process exit.
+// The `acme-worker` command, with the flags of `dask worker`. It handles signals, the environment and the
+// exit code, and starts the workers.
 
 import { createRequire } from "node:module";
 import { availableParallelism, hostname } from "node:os";
@@ -19,7 +19,7 @@ import { exitCodeOf } from "./shell/scheduler-link.js";
 import type { WorkerServerOptions } from "./shell/worker-options.js";
 import { startWorker, type WorkerServer } from "./shell/worker-server.js";
 
-/** USR1 and USR2: how Grid Engine announces that a job will be stopped or killed. */
+/** The exit code for each signal. Grid Engine sends USR1 and USR2 before it suspends or kills a job. */
 const signalExit = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143, SIGUSR1: 138, SIGUSR2: 140 } as const;
 
 async function main(): Promise<number> {
@@ -27,18 +27,18 @@ async function main(): Promise<number> {
   if (first === "doctor") return (await import("./doctor/doctor.js")).doctor(rest);
   const program = command().parse();
   const flags = program.opts<Flags>();
-  // Tells maps that tasks start in other processes that this job is in use.
+  // Lets a map started in a task's subprocess detect that a worker is already using this job.
   if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
   const leave = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
   let askedMs = 0;
   for (const [signal, exitCode] of Object.entries(signalExit)) {
     process.on(signal, () => {
-      // A terminal that closes may send it twice.
+      // A closing terminal may send SIGHUP twice.
       if (signal === "SIGHUP" && (ignoresHangup || leave.signal.aborted)) return;
-      // A batch system signals all processes of a job, and the launcher of a detached run passes that on.
+      // A signal can arrive twice: from the batch system, and forwarded by the launcher of a detached run.
       const isEcho = signal !== "SIGINT" && performance.now() - askedMs < shellLimits.signalEchoMs;
-      // Whoever asks a second time does not want to wait.
+      // A deliberate second signal exits immediately.
       if (leave.signal.aborted && !isEcho) process.exit(exitCode);
       askedMs ||= performance.now();
       leave.abort(signal);
@@ -110,7 +110,7 @@ async function run(
 }
 
 try {
-  // Ends now, whatever a task may have left open in this process.
+  // Exit explicitly, because tasks may have left handles open.
   process.exit(await main());
 } catch (error) {
   if (error instanceof CommanderError) process.exitCode = error.exitCode;
@@ -120,7 +120,7 @@ try {
   } else throw error;
 }
 
-/** @returns the exit code */
+/** Runs a worker without a nanny, and returns its exit code. */
 async function runAlone(
   options: WorkerServerOptions,
   leave: AbortSignal,

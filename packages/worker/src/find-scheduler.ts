@@ -1,6 +1,5 @@
-// From the command line to a scheduler and the credentials for it. What is not there yet (a contact
-// file, a cluster, an address that nobody has announced) is waited for, because batch systems may
-// start workers before their scheduler. Connects to nobody.
+// Finds the scheduler's address and credentials from the command line. It waits for a missing contact file
+// or cluster, because batch systems may start workers before their scheduler.
 
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -22,29 +21,31 @@ export interface SchedulerFlags {
   schedulerFile: string | undefined;
   /** Name or folder of a cluster. */
   cluster: string | undefined;
-  /** Certificates of the command line; they win. */
+  /** Certificates from the command line, which take precedence. */
   security: Security | undefined;
-  /** For addresses without a scheme; undefined: that of the cluster which has the address. */
+  /** The scheme for an address that has none. Defaults to the scheme of the cluster with that address. */
   protocol: string | undefined;
   deathTimeoutMs: number | null;
   signal: AbortSignal;
   say: (line: string) => void;
 }
 
-/** A scheduler and what it takes to get in. */
+/** A scheduler's address and credentials. */
 export interface FoundScheduler {
   readonly address: string;
   readonly security: Security | undefined;
-  /** Says where it is, also after it has moved. */
+  /** The file that has the current address, even after the scheduler moves. */
   readonly contactFile?: string | undefined;
 }
 
-/** Looks once; a text says what is not there yet. */
+/** One attempt to find the scheduler. A string result describes what is still missing. */
 type Look = () => FoundScheduler | string | Promise<FoundScheduler | string>;
 
 /**
- * @throws UsageError, SchedulerLostError after the death timeout, AbortError, and what is wrong
- *   with credentials that are there
+ * Polls until the scheduler is found.
+ *
+ * @throws UsageError, SchedulerLostError after the death timeout, AbortError, or an error for invalid
+ *   credentials
  */
 export async function findScheduler(flags: SchedulerFlags): Promise<FoundScheduler> {
   const look = lookFor(flags);
@@ -96,7 +97,7 @@ async function lookInFile(
   return orMissing(() => ({ ...accessByFile(path), contactFile }));
 }
 
-/** What a scheduler that starts later would bring. */
+/** Returns errors as text if a scheduler that starts later would resolve them, and throws all others. */
 function orMissing(find: () => FoundScheduler): FoundScheduler | string {
   try {
     return find();
@@ -110,7 +111,7 @@ function orMissing(find: () => FoundScheduler): FoundScheduler | string {
   }
 }
 
-/** Null while there is none; a file that is something else will not become one. */
+/** Returns null if the file is missing or empty. Throws if it is invalid, since waiting would not help. */
 async function addressIn(path: string): Promise<string | null> {
   let text: string | undefined;
   try {
@@ -118,7 +119,7 @@ async function addressIn(path: string): Promise<string | null> {
   } catch (error) {
     throw new UsageError(`--scheduler-file: ${(error as Error).message}`, { cause: error });
   }
-  // dask's scheduler writes in place, so a reader may come too early.
+  // Dask's scheduler does not write the file atomically, so it may still be empty.
   if (text === undefined || text.trim() === "") return null;
   let file: { address?: unknown } | null;
   try {
@@ -130,6 +131,6 @@ async function addressIn(path: string): Promise<string | null> {
   if (typeof file?.address !== "string") {
     throw new UsageError(`--scheduler-file: ${path} names no address; is it a scheduler's file?`);
   }
-  // Those who read it know whose word to take.
+  // Read it again with `readContactFile`, which checks whether the file can be trusted.
   return readContactFile(path).address;
 }

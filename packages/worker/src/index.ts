@@ -1,5 +1,5 @@
-// Public API of this package; nothing else is reachable from outside. Nannies, which need little of
-// the rest, have an entry of their own: `@acme/worker/nanny`.
+// The public API of this package. Nannies need little of it, and have their own entry point,
+// `@acme/worker/nanny`.
 
 export { WorkFolderError } from "./shell/machine.js";
 export { RegistrationError, SchedulerLostError } from "./shell/scheduler-link.js";

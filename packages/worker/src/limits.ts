@@ -1,286 +1,288 @@
-// Every bound of this package by name: of the core, the executors, the shell, nannies and the
-// doctor. Nothing else here may invent a number of its own. Defaults are dask's where dask has one.
-// What a user may set is no limit but an option, in shell/worker-options.ts.
+// The limits and timings of the worker core, executors, shell, nanny and doctor. Defaults match Dask's
+// where it has them. User-configurable settings are in shell/worker-options.ts.
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
-/** Of some kind, as tests may set them too. */
+/** Widens literal types to `number`, so that tests can override the limits. */
 type Numbers<T> = { readonly [Name in keyof T]: number };
 
-/** The messages of a task that takes no longer are a good part of what it costs. */
+/** Below this duration a task counts as short: messaging is a large part of its cost. */
 const shortMs = 5;
-/** The end of a task is known to the core after this at the latest. */
+/** The longest delay before the core learns that a task has finished. */
 const knownMs = 20;
 
-/** Of the core. */
+/** The limits of the worker core. */
 export const workerLimits = Object.freeze({
-  /** Work that one slot prefetches, where durations are known. */
+  /** How much work of known duration a slot prefetches. */
   prefetchMs: 2,
-  /** The same of short tasks without inputs, so that their ends can be told together. */
+  /** The prefetch limit for short tasks without inputs. It is larger so that results can be batched. */
   shortPrefetchMs: 30,
   shortMs,
-  /** Behind a running execution that is known to take no longer, the next one may wait in its slot. */
+  /** One task may always queue behind a running task that is expected to take at most this long. */
   prefetchNextMs: 100,
-  /** Tasks that one slot prefetches. */
+  /** The most tasks that a slot prefetches. */
   prefetchCount: 256,
-  /** The same where they have inputs, which cannot be spilled meanwhile. */
+  /** The lower limit for tasks with inputs, because their inputs cannot be spilled meanwhile. */
   prefetchCountWithInputs: 64,
-  /** Results of the executions that wait in one slot: they come even if the worker pauses. */
+  /** The limit on the expected result size of a slot's queue. These results arrive even if the worker pauses. */
   prefetchBytes: 4 * MiB,
-  /** A running execution is overdue when it takes this much longer than its tasks did so far. */
+  /** An execution is overdue when it exceeds its expected duration by this much. */
   overdueMs: knownMs,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
   readAheadTasks: 1,
-  /** Bytes asked of a peer in one message; one larger value goes alone. */
+  /** The most bytes requested from a peer at once. A larger value is requested alone. */
   fetchBytes: 50 * MiB,
-  /** Fetches under way at once, one per peer. */
+  /** The most concurrent fetches, with at most one per peer. */
   incomingConnections: 10,
-  /** Part of the memory limit that may be under way to us. */
+  /** The fraction of the memory limit that incoming transfers may use. */
   incomingFraction: 0.1,
-  /** Peers served at once. */
+  /** The most peers served at once. */
   outgoingConnections: 50,
-  /** The same while paused. */
+  /** The most peers served at once while paused. */
   outgoingConnectionsPaused: 1,
-  /** Part of the memory limit that may be served at once: read back, pinned, on its way out. */
+  /** The fraction of the memory limit that values being served may use. */
   outgoingFraction: 0.1,
-  /** A peer that said busy is left alone this long. */
+  /** The back-off after a peer answers "busy". */
   busyRetryMs: 150,
   /** How often the scheduler is asked who has a missing key. */
   refreshWhoHasMs: 1_000,
-  /** Parts of the memory limit: values kept in memory, process memory that spills, that pauses. */
+  /**
+   * Fractions of the memory limit. Spilling starts when stored values exceed `targetFraction` or process
+   * memory exceeds `spillFraction`. The worker pauses when process memory exceeds `pauseFraction`.
+   */
   targetFraction: 0.6,
   spillFraction: 0.7,
   pauseFraction: 0.8,
   /** Values being written to disk at once. */
   spillsAtOnce: 8,
-  /** After a full disk nothing is spilled for this long, … */
+  /** The delay before retrying a failed spill. */
   spillRetryMs: 10_000,
-  /** … or for this long after a file of ours was removed. */
+  /** The shorter retry delay after a spill file has been deleted. */
   spillRetryFreedMs: 200,
-  /** A worker that can open no file for this long ends, since nobody can connect to it either. */
+  /** A worker without free descriptors exits after this long, since it cannot accept connections either. */
   outOfFilesMs: 10_000,
-  /** Once a leaving worker may go: for running tasks to end, and their programs to clean up. */
+  /** How long a retired worker waits for running tasks to finish and their programs to clean up. */
   lastTasksMs: 5_000,
-  /** Without the scheduler the worker says so after this long, … */
+  /** The delay before logging that the scheduler is lost. */
   tellLossMs: 1_000,
-  /** … and gives up after this long. */
+  /** How long the worker tries to reconnect before it exits. */
   reconnectMs: 60_000,
-  /** A heartbeat without any answer is given up after this long. */
+  /** The timeout for a heartbeat's reply. */
   heartbeatAnswerMs: 30_000,
-  /** A task that only Python can run is held this long for others to steal, … */
+  /** How long a Python-only task is first held for another worker to steal. */
   pythonHoldMs: 100,
-  /** … so many times longer each time that it comes, … */
+  /** The factor by which the hold time grows each time the task comes back. */
   pythonHoldGrowth: 4,
-  /** … is given back so often, and then fails. */
+  /** How often a Python-only task is rescheduled before it fails. */
   pythonRounds: 5,
-  /** After giving some back a worker is not to be chosen for this long. */
+  /** How long the worker pretends to be paused after rescheduling such a task. */
   pythonAsideMs: 1_000,
-  /** Of so many tasks it is known how often they came. */
+  /** The most Python-only tasks whose rounds are tracked. */
   pythonKeysKept: 10_000,
-  /** Failed tasks remembered for whoever asks. */
+  /** The most failed tasks kept for queries. */
   erredTasksKept: 1_000,
-  /** While tasks start, the scheduler hears this late of values that were dropped, … */
+  /** How long reports of dropped values may be delayed while tasks are being started. */
   tellDroppedMs: 100,
-  /** … and of a quick task after which the next of its chain runs already. */
+  /** How long `task-finished` may be delayed if a dependent shorter than `quickMs` is already running. */
   tellFollowedMs: 5,
   quickMs: 1,
-  /** Transfers, reads and writes that are told with one task. */
+  /** The most transfer and disk timings reported with one task. */
   movesTold: 100,
-  /** Entries in the story ring. */
+  /** The number of recent transitions kept for `get_story`. */
   storyEntries: 4_096,
 });
 export type WorkerLimits = Numbers<typeof workerLimits>;
 
 /**
- * Exit codes of a worker process. The nanny starts no worker again that was asked to go, lost its
- * scheduler, or was refused: the next one would fare no better.
+ * The exit codes of a worker process. The nanny does not restart a worker that was asked to exit, lost its
+ * scheduler, or was refused, because a restart would not help.
  */
 export const exitCodes = Object.freeze({ asked: 0, mistake: 70, schedulerLost: 75, refused: 78 });
 
-/** Of the files of spilled values. */
+/** The limits for spill files. */
 export const storeLimits = Object.freeze({
-  /** So many are written at a time, so many read, and so many removed. */
+  /** The concurrency limit, applied separately to writes, reads and deletions. */
   filesAtOnce: workerLimits.spillsAtOnce,
-  /** Read at once, unless a large frame is under way. */
+  /** The read size, except within a large frame. */
   chunkBytes: 64 * KiB,
-  /** Of one read or write: node counts them in 32 bits with a sign. */
+  /** The largest single read or write. Node uses signed 32-bit sizes. */
   callBytes: 1_024 * MiB,
-  /** While the process has no descriptor left, opening is tried this often, and for so long. */
+  /** While descriptors are exhausted, opening is retried at this interval for up to `openMs`. */
   openRetryMs: 50,
   openMs: workerLimits.outOfFilesMs,
 });
 
-/** Of the freed memory that glibc's malloc keeps for its next use. */
+/** The limits on freed memory that glibc's malloc keeps for reuse. */
 export const mallocLimits = Object.freeze({
-  /** What it keeps at first and while memory is short, as in dask's workers. */
+  /** The trim threshold at startup and under memory pressure, as in Dask's workers. */
   leastKeptBytes: 64 * KiB,
-  /** Then blocks of this size get pages of their own: glibc's default. */
+  /** The lowest mmap threshold, which is glibc's default. */
   leastMappedBytes: 128 * KiB,
-  /** It may keep more once the process has taken so many new pages: telling it costs 25 ms and 4 MB. */
+  /** malloc is tuned only after this many page faults, because loading the binding costs 25 ms and 4 MB. */
   pageFaults: 50_000,
-  /** Then a thread keeps this for good, which is the most that glibc would choose by itself, … */
+  /** The tuned trim threshold per thread, which is the most that glibc would choose itself. */
   keptBytes: 64 * MiB,
-  /** … and all slots together no more than this part of the memory limit. */
+  /** The fraction of the memory limit that all threads together may keep. */
   keptFraction: 0.1,
-  /** The rest is given back this often, … */
+  /** The interval at which other free memory is returned to the system. */
   trimMs: 1_000,
-  /** … in at most this part of the time. */
+  /** The largest fraction of time spent on trimming. */
   trimShare: 0.02,
-  /** Above this part of its limit memory is short, and given back whenever it is measured, … */
+  /** Above this fraction of the memory limit, memory is trimmed at every measurement. */
   shortFraction: 0.5,
-  /** … in at most this part of the time. */
+  /** The largest fraction of time spent on trimming above `shortFraction`. */
   shortTrimShare: 0.25,
 });
 
-/** Of executors: sizes, counts, and how long code that hangs is waited for. */
+/** The sizes, counts and timeouts of executors. */
 export const execLimits = Object.freeze({
-  /** Frames of at least this many bytes live in memory of their own, shared between threads. */
+  /** Frames of at least this size get their own buffer, shared between threads. */
   sharedFrameBytes: 64 * KiB,
-  /** Values up to this many bytes travel with the message that reports them. */
+  /** Results up to this size are included in the `task-finished` message. */
   inlineBytes: 64 * KiB,
-  /** Executions that one thread may hold; more wait here. */
+  /** The most executions that a thread can hold. Others wait in the slot's queue. */
   cells: 512,
   /** Bytes of one cell: the state of an execution and, when it fits, its result. */
   cellBytes: KiB,
-  /** Between the AbortSignal of a cancelled task and the end of its executor. */
+  /** The time between aborting a cancelled task's signal and killing its executor. */
   cancelGraceMs: 500,
   /** A thread that was terminated and is not gone after this long is stuck in native code. */
   stuckMs: 5_000,
   /** An executor yields to its own timers and messages after this long without a pause. */
   yieldMs: 10,
-  /** Before a task whose like took less than this, results may wait for the next ones, … */
+  /** The executor may delay reporting results if its next task is expected to take less than this. */
   quickMs: 0.2,
-  /** … for no longer than this; … */
+  /** The longest such delay. */
   ringLaterMs: 1,
-  /** … before a short one, until the executor yields or comes to its last task. */
+  /** Before a task shorter than this, results may wait until the executor yields or reaches its last task. */
   shortMs,
-  /** The control thread looks by itself after this, should one of them take long. */
+  /** The interval at which the control thread polls for delayed results. */
   lookMs: knownMs,
-  /** What a dead child process may still have in its pipes is awaited this long. */
+  /** How long to wait for a dead child process's pipes to drain. */
   drainMs: 200,
-  /** First pause after an executor that never became ready; doubled up to the second. */
+  /** The delay after an executor fails to start. It doubles up to `startRetryMaxMs`. */
   startRetryMs: 100,
   startRetryMaxMs: 30_000,
   /** A child process that ran nothing for this long is closed. */
   idleChildMs: 60_000,
-  /** A thread whose task has seceded and ended waits so long for another to secede. */
+  /** How long a thread is kept as a spare after its seceded task has finished. */
   restingThreadMs: 10_000,
   /** Last bytes of a child's stderr that are kept, to tell why it died. */
   stderrTailBytes: 8 * KiB,
-  /** Garbage is looked after each time so many bytes have come or gone, … */
+  /** Memory is checked each time this many bytes have been received or released. */
   lookEveryBytes: 32 * MiB,
-  /** … and collected when the process has grown by half and by at least this, … */
+  /** Garbage is collected when the process has grown by half, and by at least this much. */
   garbageBytes: 128 * MiB,
-  /** … or by this part of the memory limit, … */
+  /** Garbage is also collected when the process has grown by this fraction of the memory limit. */
   garbageFraction: 0.05,
-  /** … in at most this part of the time. */
+  /** The largest fraction of time spent on forced collections. */
   collectShare: 0.25,
-  /** After a large result in more of it, since the next call would otherwise need memory for two. */
+  /** The higher fraction allowed after a large result, so that the next call need not have room for two. */
   resultCollectShare: 0.5,
-  /** Above this part of the memory limit, whenever `garbageFraction` of it has come or gone. */
+  /** Above this fraction of the limit, collect whenever `garbageFraction` of the limit has been turned over. */
   urgentFraction: workerLimits.pauseFraction,
-  /** Between two samples of what a thread computes, as in dask, … */
+  /** The profiler's sampling interval, as in Dask. */
   sampleMs: 10,
-  /** … which are taken for this long after somebody has asked. */
+  /** How long sampling continues after the last profile request. */
   samplingMs: 10_000,
-  /** While something runs, the first who asks waits for so much of it. */
+  /** How long the first profile request waits for samples if tasks are running. */
   firstSamplesMs: 500,
-  /** Threads that began meanwhile are sampled after this. */
+  /** The interval at which the profiler looks for new executors. */
   lookForThreadsMs: 250,
-  /** Code that cannot be interrupted keeps back an answer for no longer. */
+  /** The longest wait for samples from an executor in uninterruptible code. */
   samplesAnswerMs: 1_000,
-  /** Part of the time in which threads give their samples to who looks again and again. */
+  /** The largest fraction of a thread's time spent on delivering samples to polling requests. */
   samplesShare: 0.02,
-  /** Samples of so long are counted together, … */
+  /** The time resolution of stored samples. */
   sampledMs: 100,
-  /** … and of longer once there are so many counts, … */
+  /** Above this many counters, older samples are merged to a lower resolution. */
   sampledCounts: 100_000,
-  /** … of so many functions, each counted by the way it was called, … */
+  /** Above this many call tree nodes, the profile is reset. */
   sampledCalls: 50_000,
-  /** … at most so deep in each other, as in dask. */
+  /** The maximum stack depth, as in Dask. */
   sampledDepth: 100,
-  /** Tasks whose samples are told apart, between two questions. */
+  /** The most task endings recorded between two profile requests. */
   sampledTasks: 100_000,
 });
 export type ExecLimits = Numbers<typeof execLimits>;
 
-/** Of telling whether a signal to the whole job has cut a task short. */
+/** The timings for detecting that a signal to the whole job interrupted a task. */
 export const signalLimits = Object.freeze({
   /** A task that took less than this has not waited for a child process. */
   childMs: 2,
   /** A signal reaches all processes of a job within this time. */
   spreadMs: 500,
-  /** After a child process has ended, a task waits for that signal for at most this part of its time. */
+  /** After a child process exits, a task waits for such a signal for at most this fraction of its run time. */
   waitShare: 0.05,
 });
 
-/** Of the text that tells what a failed task was called with. */
+/** The limits on the text that shows a failed task's arguments. */
 export const argumentLimits = Object.freeze({
-  /** Objects in each other, and items of each. */
+  /** The nesting depth. `items` limits the elements shown per array. */
   depth: 2,
   items: 10,
   stringLength: 200,
   textLength: 1_000,
-  /** Of arguments with more in them, buffers aside, only kinds are told: looking takes long. */
+  /** Above this size, excluding buffers, only types are shown, because inspecting the values would be slow. */
   lookedBytes: 256 * KiB,
 });
 
-/** Of sockets and processes. */
+/** The timings of connections and processes. */
 export const shellLimits = Object.freeze({
-  /** First pause before connecting to the scheduler again; doubles up to the longest. */
+  /** The first delay before reconnecting to the scheduler. It doubles up to `reconnectMaxMs`. */
   reconnectMinMs: 100,
   reconnectMaxMs: 1_000,
-  /** A `get_data` has failed when no byte has moved for so long. */
+  /** A `get_data` fails after this long without progress. */
   transferStallMs: 300_000,
   heartbeatTimeoutMs: 30_000,
-  /** While the scheduler gives no answer: between two looks whether the contact file names another one. */
+  /** How often the contact file is checked for a new address while the scheduler does not respond. */
   silentSchedulerMs: 2_000,
   registerTimeoutMs: 30_000,
-  /** A worker that waits for its first scheduler says so after this long, … */
+  /** The delay before a starting worker logs that it is waiting for the scheduler. */
   firstWaitingMs: 250,
-  /** … and then this often, as does one that has lost its scheduler. */
+  /** The interval at which that message is repeated, also while reconnecting. */
   stillWaitingMs: 60_000,
   /** How often this process' real memory is measured (dask's 100 ms, doubled). */
   memoryProbeMs: 200,
-  /** Between the heartbeats of a worker on standby. After 6 s, the scheduler would check that it is reachable. */
+  /** The heartbeat interval on standby. After 6 s, the scheduler would check whether the worker is reachable. */
   standbyHeartbeatS: 5,
-  /** Lines of its log that a worker remembers for who asks. */
+  /** The number of log lines kept for `get_logs`. */
   logLines: 1_000,
-  /** Over how much time it is measured how busy it was. */
+  /** The interval over which CPU use is measured. */
   processorMs: 1_000,
-  /** Pages that its child processes share are counted again when their memory grows by this factor. */
+  /** The shared pages of child processes are recounted when memory has grown by this factor. */
   exactGrowthFactor: 1.1,
   /** How often dask's `keep-alive` goes to the scheduler. */
   keepAliveMs: 60_000,
-  /** After SIGTERM: for running tasks to finish and unique results to be handed over. */
+  /** The grace period after SIGTERM, for finishing tasks and handing over unique results. */
   leaveGraceMs: 10_000,
-  /** The same when the nanny is gone, and with it perhaps the whole cluster. */
+  /** The grace period after the nanny has died, in which case the whole cluster may be gone. */
   orphanGraceMs: 1_000,
-  /** The same at the end of --lifetime, which nobody is in a hurry about. */
+  /** The grace period at the end of --lifetime, when there is no hurry. */
   lifetimeGraceMs: 30_000,
-  /** What a nanny grants its worker beyond the worker's own grace, before it kills it. */
+  /** How long the nanny waits beyond the worker's grace period before killing it. */
   nannyExtraMs: 3_000,
-  /** How often a contact file that is not there yet is looked for. */
+  /** The polling interval for a missing contact file. */
   contactFilePollMs: 200,
   /** A signal that follows the first one within this time is the same request. */
   signalEchoMs: 1_000,
 });
 
-/** Of the nanny. */
+/** The limits of the nanny. */
 export const nannyLimits = Object.freeze({
   /** Restarts without a delay after the child was last registered. */
   immediateRestarts: 3,
-  /** Delay of the first restart after those; doubled each time. */
+  /** The first delay after the immediate restarts. It doubles each time. */
   backOffMs: 500,
   backOffMaxMs: 30_000,
   /** Starts without one registration before the nanny gives up. */
   startsWithoutRegistration: 12,
-  /** Part of the memory limit at which the child is killed. */
+  /** The fraction of the memory limit at which the child is killed. */
   terminateFraction: 0.95,
   /** A request that waits for the child to be registered is refused after this long. */
   registrationMs: 60_000,
-  /** Between SIGTERM and SIGKILL when a request names no time. */
+  /** The default time between SIGTERM and SIGKILL. */
   killGraceMs: 10_000,
 });
 export type NannyLimits = Numbers<typeof nannyLimits>;
@@ -288,24 +290,24 @@ export type NannyLimits = Numbers<typeof nannyLimits>;
 /** Exit codes of the nanny's own process. */
 export const nannyExitCodes = Object.freeze({ asked: 0, crashLoop: 70 });
 
-/** What is enough for the doctor. */
+/** The thresholds of `acme-worker doctor`. */
 export const doctorLimits = Object.freeze({
   /** The oldest node that works: major, minor. */
   node: [20, 19] as const,
-  /** From this one on compiled code is kept between starts. */
+  /** The recommended Node version, which caches compiled code between starts. */
   nodeWished: 22,
-  /** Of glibc 2, for node's own builds. */
+  /** The minor version of glibc 2 that official Node builds need. */
   glibcMinor: 28,
   openFiles: 4_096,
   openFilesLeast: 256,
   spaceGib: 1,
   certificateDays: 7,
-  /** Certificates are valid from an hour before they are made. */
+  /** The clock skew that causes a warning. `skewMaxMs` fails, as certificates are backdated by only an hour. */
   skewMs: 60_000,
   skewMaxMs: 3_600_000,
   connectMs: 5_000,
-  /** For an answer of a scheduler that is busy. */
+  /** The timeout for a reply from a busy scheduler. */
   answerMs: 10_000,
-  /** For a contact file to appear. */
+  /** How long to wait for a contact file. */
   findMs: 2_000,
 });

@@ -1,6 +1,5 @@
-// The scheduler's word on tasks: compute them, free them, abort them, keep copies of them. What
-// each message means in each state of a task. Corresponds to the stimulus handlers of dask's worker
-// state machine.
+// Handles the scheduler's messages to compute, free, cancel and replicate tasks, in each task state.
+// Corresponds to the stimulus handlers of Dask's worker state machine.
 import { type SchedulerToWorker, taskKey, type WireKey } from "@acme/protocol";
 import { addHolders, replaceHolders } from "./fetching.js";
 import { sendFinished, sendSeceded } from "./finish.js";
@@ -33,7 +32,7 @@ export function computeTask(core: Core, message: ComputeTask): void {
       sendFinished(core, task, undefined);
       return;
     case "long-running":
-      // A scheduler that takes the run over has not heard this yet.
+      // A scheduler that takes over the run does not yet know that it has seceded.
       sendSeceded(core, task, null);
       return;
     case "flight":
@@ -54,16 +53,17 @@ export function computeTask(core: Core, message: ComputeTask): void {
       reconsider(core, task);
       return;
     default:
-    // It is to be computed already.
+    // The task is already scheduled or running here.
   }
 }
 
-// A run that was only cancelled is taken up again; one that was aborted, or a fetch, has to end.
+// Continues a cancelled run if it is still usable. An aborted run or a fetch must finish before the task
+// restarts.
 function resume(core: Core, task: Task, message: ComputeTask): void {
   const { previous } = task;
   if (previous !== null && previous !== "flight" && task.execution?.aborted === false) {
     move(core, task, previous);
-    // Nobody has heard this of the new run, and what the task waits for may need its slot.
+    // Report the secession under the new run id, because the task's subtasks may need its slot.
     if (previous === "long-running") sendSeceded(core, task, null);
     return;
   }
@@ -72,7 +72,7 @@ function resume(core: Core, task: Task, message: ComputeTask): void {
   task.next = "waiting";
 }
 
-/** The scheduler wants nothing of these keys any more; a run goes on silently. */
+/** Frees keys that the scheduler no longer wants. A running task continues, but its result is not reported. */
 export function freeKeys(core: Core, keys: readonly WireKey[]): void {
   for (const wire of keys) {
     const task = findTask(core, wire);
@@ -80,7 +80,10 @@ export function freeKeys(core: Core, keys: readonly WireKey[]): void {
   }
 }
 
-/** dask's scheduler cancels what has not started; ours also aborts what runs. */
+/**
+ * Cancels a task that has not started. With `abort`, which only acme's scheduler sends, also stops a
+ * running task.
+ */
 export function cancelCompute(core: Core, wire: WireKey, abort: boolean): void {
   const task = findTask(core, wire);
   if (task === undefined) return;
@@ -95,7 +98,7 @@ export function cancelCompute(core: Core, wire: WireKey, abort: boolean): void {
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
-/** Gives a task what it needs to be computed, replacing what it had. */
+/** Sets a task's computation, priority and dependencies, replacing any previous values. */
 function setComputation(core: Core, task: Task, message: ComputeTask): void {
   dropComputation(core, task);
   const runSpec = message.run_spec;
@@ -126,7 +129,7 @@ function linkInputs(core: Core, task: Task, message: ComputeTask): void {
   const inputs: Task[] = [];
   for (const [wire, holders] of message.who_has) {
     const input = obtainTask(core, wire);
-    // A scheduler that says so is mistaken: the executor will miss the input and say so.
+    // Ignore a task that depends on itself. The executor will report the missing input.
     if (input === task) continue;
     input.dependents ??= new Set();
     if (input.dependents.has(task)) continue;
@@ -156,7 +159,7 @@ function constraintText(resources: ReadonlyMap<string, number> | null, slots: nu
   return JSON.stringify([slots, ...needs]);
 }
 
-/** Whether a key is wanted as an input by a task that will still read it here. */
+/** Whether a task on this worker still needs the key as an input. */
 function isNeededAsInput(task: Task): boolean {
   if (task.dependents === null) return false;
   for (const dependent of task.dependents) {
@@ -167,7 +170,7 @@ function isNeededAsInput(task: Task): boolean {
 
 type WhoHas = ReadonlyMap<WireKey, readonly string[]>;
 
-/** Behind everything that a task here waits for. */
+/** Replicas are fetched after all inputs that tasks are waiting for. */
 const replicaPriority: readonly number[] = [Number.MAX_SAFE_INTEGER];
 
 export function acquireReplicas(
@@ -195,7 +198,7 @@ export function acquireReplicas(
   }
 }
 
-/** A replica that a task here still needs is kept, and the scheduler is told that it is here. */
+/** Drops replicas. Those that a task still needs are kept and reported to the scheduler again. */
 export function removeReplicas(core: Core, keys: readonly WireKey[]): void {
   const kept: WireKey[] = [];
   for (const wire of keys) {

@@ -1,5 +1,5 @@
-// A worker and its scheduler: registered, heartbeats, status, what is given up when the connection
-// breaks, and how the worker leaves. Making connections is the shell's.
+// Manages the worker's relationship with the scheduler: registration, heartbeats, status, lost connections
+// and shutdown. The shell opens the actual connections.
 import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
@@ -19,7 +19,7 @@ export function connected(core: Core, event: Extract<WorkerEvent, { type: "conne
     log(core, "warn", "Reconnected after losing the scheduler", { reason: state.untoldLoss });
     state.untoldLoss = null;
   }
-  // Nobody heard of errors without a connection, and they are not among what is offered.
+  // Free failed tasks. Errors are not part of the registration, so the scheduler does not know about them.
   for (const task of [...state.erred]) freeTask(core, task);
   state.link = event.link;
   state.lastLink = event.link;
@@ -33,12 +33,12 @@ export function connected(core: Core, event: Extract<WorkerEvent, { type: "conne
   state.heartbeatAtMs = core.nowMs + event.heartbeatIntervalMs;
   state.heartbeatSentAtMs = null;
   state.workersThere = event.workers ?? 0;
-  // dask's scheduler knows nothing of what a worker held before.
+  // Dask's scheduler does not adopt the tasks of a reconnecting worker, so free them all.
   if (again && !event.acme) for (const task of [...state.tasks.values()]) freeTask(core, task);
   announceUnheard(core);
 }
 
-// A value given after the registration was written and before it was answered is in no offer.
+// Reports values that arrived while disconnected, since they may have missed the registration message.
 function announceUnheard(core: Core): void {
   const { unheard } = core.state;
   if (unheard.size === 0) return;
@@ -66,8 +66,8 @@ function dropLink(core: Core, reason: string): void {
 }
 
 /**
- * Not said at once, nor by a worker that leaves: when a program ends with its local cluster, each
- * worker loses its scheduler a moment before it knows that it is to end too.
+ * Logs the loss of the scheduler after a delay, unless the worker is leaving. When a local cluster shuts
+ * down, workers lose the scheduler just before they are told to exit, and that should not cause a warning.
  */
 export function tellLoss(core: Core): void {
   const { state } = core;
@@ -79,8 +79,8 @@ export function tellLoss(core: Core): void {
   state.untoldLoss = null;
 }
 
-// Running tasks and values are offered at the next registration; the rest is not ours any more,
-// nor is what was to run again once an aborted run has ended.
+// Keeps only values and running tasks, which the next registration reports. Everything else is dropped,
+// including tasks that were to restart after an aborted run.
 function giveUpUnstarted(core: Core): void {
   for (const execution of core.state.executions.values()) execution.steals = null;
   for (const task of [...core.state.tasks.values()]) {
@@ -110,7 +110,7 @@ export function heartbeatAnswered(
   core.out.reconnect = true;
 }
 
-/** Sends a heartbeat when it is time and the last one is answered or given up. */
+/** Sends a heartbeat if one is due and the previous heartbeat was answered or has timed out. */
 export function beat(core: Core): void {
   const { state } = core;
   if (state.link === null || core.nowMs < state.heartbeatAtMs) return;
@@ -121,7 +121,7 @@ export function beat(core: Core): void {
   core.out.calls.push(heartbeat(state, core.nowMs));
 }
 
-/** Without a scheduler a worker gives up after a while. */
+/** Shuts the worker down if it has been without a scheduler for too long. */
 export function checkDeadline(core: Core): void {
   const { state } = core;
   if (state.disconnectedAtMs === null || state.link !== null || state.status === "closed") return;
@@ -130,7 +130,7 @@ export function checkDeadline(core: Core): void {
   else leaveLost(core, "unreachable", `No scheduler for ${state.limits.reconnectMs / 1_000} s`);
 }
 
-/** Tells the scheduler when the status has changed, or why it is what it is. */
+/** Notifies the scheduler if the status or the reason for a pause has changed. */
 export function reportStatus(core: Core): void {
   const { state } = core;
   if (state.status === "closed" || state.link === null) return;
@@ -145,14 +145,14 @@ export function reportStatus(core: Core): void {
   send(core, { ...message, ...(reason !== null && { reason }), ...(drains && { drain: true }) });
 }
 
-/** For people who wonder why nothing runs. */
+/** Explains to the user why the worker is paused. */
 function pauseReason({ state }: Core): string | null {
   if (state.pausedFor.has("disk")) return state.spillProblem;
   if (state.pausedFor.has("files")) return "Too many open files.";
   return state.pausedFor.has("memory") ? "Memory is nearly full." : null;
 }
 
-/** Tasks hold all descriptors. Others would fail of that, so they wait; what stays open needs a new process. */
+/** Pauses while file descriptors are exhausted, since new tasks would fail. If this persists, requests a restart. */
 export function outOfFiles(core: Core): void {
   const { state, nowMs } = core;
   const { outOfFilesMs } = state.limits;
@@ -165,10 +165,10 @@ export function outOfFiles(core: Core): void {
   core.out.stuck = `Too many open files for ${outOfFilesMs / 1_000} s (${advice})`;
 }
 
-// Leaving: asked by the scheduler, by a signal, or because the scheduler is lost. A worker that
-// leaves by itself hands back what has not started and lets the rest end in time.
+// A worker leaves because of a scheduler request, a signal, or the loss of the scheduler. When it leaves on
+// its own, it returns unstarted tasks and gives running tasks a grace period.
 
-/** After SIGTERM; or, with an infinite grace period, after the warning of a time limit. */
+/** Starts leaving after SIGTERM or, with an infinite grace period, after a time limit warning. */
 export function leaveRequested(core: Core, graceMs: number, reason: string): void {
   const { state } = core;
   const deadline = core.nowMs + graceMs;
@@ -177,7 +177,7 @@ export function leaveRequested(core: Core, graceMs: number, reason: string): voi
   handBack(core);
 }
 
-/** The scheduler sets our status, for example because it retires us. */
+/** Applies a status requested by the scheduler, for example when it retires the worker. */
 export function statusRequested(core: Core, status: WorkerStatus, drain = false): void {
   const { state } = core;
   if (status === "closing_gracefully") {
@@ -192,11 +192,11 @@ export function statusRequested(core: Core, status: WorkerStatus, drain = false)
     log(core, "warn", "The scheduler ordered a status that a worker cannot take", { status });
     return;
   }
-  // Its view of us may be older than ours: it hears what holds now.
+  // Record the status that the scheduler now assumes, so that `reportStatus` corrects it if necessary.
   if (state.status !== "init") state.status = status === "running" ? "running" : state.status;
 }
 
-// What has not started is the scheduler's again.
+// Stops accepting work, and returns unstarted tasks to the scheduler.
 function handBack(core: Core): void {
   const { state } = core;
   if (state.closing) return;
@@ -206,7 +206,7 @@ function handBack(core: Core): void {
   for (const task of [...state.tasks.values()]) dropUnwanted(core, task);
 }
 
-/** What has not started runs elsewhere; a handed over execution that comes back follows it. */
+/** Asks the scheduler to reschedule unstarted tasks. Tasks queued in executors follow once they are retracted. */
 export function handBackUnstarted(core: Core): void {
   const { state } = core;
   for (const task of [...state.tasks.values()]) {
@@ -218,7 +218,7 @@ export function handBackUnstarted(core: Core): void {
     if (!isHead(core, execution)) retract(core, execution);
 }
 
-/** Done as soon as nothing runs and nothing here is needed elsewhere, or time is up. */
+/** Completes leaving once no task is running and no value is needed elsewhere, or at the deadline. */
 export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
@@ -230,7 +230,7 @@ export function checkLeaving(core: Core): void {
   leaveNow(core, `Retired: timed out with ${state.executions.size} executions running`);
 }
 
-/** Without a deadline, there is time for an orderly retirement, even if that takes the next scheduler. */
+/** Whether to wait for the scheduler to retire this worker. Without a deadline, this may span a reconnection. */
 function awaitsScheduler(core: Core): boolean {
   const { leaveAtMs, link, acme } = core.state;
   if (leaveAtMs === Number.POSITIVE_INFINITY) return hasValues(core) || (acme && link !== null);
@@ -243,15 +243,16 @@ function hasValues(core: Core): boolean {
   return false;
 }
 
-/** Asked to go at once. */
+/** Shuts down immediately on request. */
 export function leaveNow(core: Core, message: string): void {
   leaveWith(core, { reason: "asked", exitCode: exitCodes.asked, message });
 }
 
-/** The scheduler's `close`: of this worker alone, or of everybody. */
+/** Handles the scheduler's `close`, which is for either this worker or the whole cluster. */
 export function closeRequested(core: Core, reason: string): void {
   const { state } = core;
-  // The answer to our own leaving does not wait for tasks, but their clients should hear how they end.
+  // The scheduler confirms our leaving without waiting for tasks. Stay briefly, so that clients get their
+  // outcomes.
   if (reason === "left" && state.leaveAtMs !== null && state.executions.size > 0) {
     state.mayGo = true;
     state.leaveAtMs = Math.min(state.leaveAtMs, core.nowMs + state.limits.lastTasksMs);

@@ -1,6 +1,5 @@
-// Everything that can happen to a worker, as plain data: the only way its state changes. The
-// shell, the executors and the store write these; values stay with them, only sizes come here.
-// Corresponds to the stimuli of dask's worker state machine.
+// The events that change a worker's state, produced by the shell, the executors and the store. The core
+// tracks only the sizes of stored values. Corresponds to the stimuli of Dask's worker state machine.
 import type {
   Death,
   Pickled,
@@ -10,27 +9,27 @@ import type {
   WorkerRequest,
 } from "@acme/protocol";
 
-/** Number of one connection to the scheduler, counting up; messages of an older one are dropped. */
+/** The sequence number of a scheduler connection. Messages from an older connection are dropped. */
 export type Link = number;
-/** Number of one hand-over of a task to an executor; never used twice. */
+/** Identifies one assignment of a task to an executor. Never reused. */
 export type ExecutionId = number;
-/** Number of one `get_data` sent to a peer. */
+/** Identifies a `get_data` request sent to a peer. */
 export type FetchId = number;
-/** Number of one rpc that a peer sent us, chosen by the shell. */
+/** Identifies a request received from a peer. Assigned by the shell. */
 export type RequestId = number;
-/** Number of an executor's place, 0 to nthreads - 1. */
+/** The index of an execution slot, from 0 to nthreads - 1. */
 export type SlotNumber = number;
 
-/** A value or an error as bytes that nobody here opens. */
+/** A serialized value or error, which the core never decodes. */
 export type OpaqueBytes = Uint8Array | Serialized | Pickled;
 
-/** When something was done: wall clock, milliseconds since the epoch. */
+/** A time interval, in milliseconds since the epoch. */
 export interface Span {
   readonly startMs: number;
   readonly stopMs: number;
 }
 
-/** A task ran to its end; the value waits in the executor room under the execution's number. */
+/** The task succeeded. `Executors` holds its value under the execution id. */
 export interface OkOutcome {
   type: "ok";
   nbytes: number;
@@ -38,67 +37,69 @@ export interface OkOutcome {
   /** Wall clock, milliseconds since the epoch. */
   startMs: number;
   stopMs: number;
-  /** The value itself when it is small; sent along to an acme scheduler only. */
+  /** The value itself if it is small. Sent only to an acme scheduler. */
   inline?: Serialized | undefined;
 }
 
-/** The task threw, or its executor died with it. */
+/** The task threw, or its executor died. */
 export interface FailedOutcome {
   /**
-   * `died`: the thread or process, or one beside it that ran it, ended while this execution was the one
-   * running. `only-python`: nothing of it was run.
+   * `died` means that the executor, or a helper process running the task, exited during this execution.
+   * `only-python` means that the task needs a Python worker and was not run.
    */
   type: "error" | "died" | "only-python";
-  /** How it ended, if it did. */
+  /** The cause of death, for `died`. */
   death?: Death | undefined;
   exception: OpaqueBytes;
   traceback: OpaqueBytes | null;
   exceptionText: string;
   tracebackText: string;
-  /** What its function was called with, shortened; undefined: it was not called. */
+  /** The function's arguments as shortened text. Undefined if the function was not called. */
   argumentsText?: string | undefined;
   startMs: number;
   stopMs: number;
 }
 
 /**
- * How an execution ended; every execution ends exactly once. `returned`: handed over, never started.
- * `rescheduled`: the task asked to run elsewhere. `aborted`: stopped because of a `cancel`.
+ * How an execution ended. Every execution ends exactly once.
+ * - `returned`: the executor gave it back without starting it.
+ * - `rescheduled`: the task asked to run elsewhere.
+ * - `aborted`: a `cancel` instruction stopped it.
  */
 export type Outcome =
   OkOutcome | FailedOutcome | { type: "returned" } | { type: "rescheduled" } | { type: "aborted" };
 
 export type WorkerEvent =
-  /** Registered. From here on messages may be sent; the status follows by itself. */
+  /** The worker has registered and may send messages. The core then reports its status. */
   | {
       type: "connected";
       link: Link;
       acme: boolean;
       heartbeatIntervalMs: number;
-      /** How many the scheduler has. */
+      /** The number of workers that the scheduler has. */
       workers?: number | undefined;
     }
   | { type: "disconnected"; link: Link; reason: string }
   | { type: "scheduler-messages"; link: Link; messages: readonly SchedulerToWorker[] }
-  /** The reply to a heartbeat; `failed`: no reply, the link decides what that means. */
+  /** The reply to a heartbeat. `failed` means no reply; a broken connection is reported separately. */
   | {
       type: "heartbeat-answered";
       status: "OK" | "missing" | "failed";
       heartbeatIntervalMs?: number | undefined;
       workers?: number | undefined;
     }
-  /** The value of an `ok` that is not kept by the step that sees this event is to be dropped. */
+  /** An execution ended. Unless the same step keeps its result, the shell must drop the result. */
   | { type: "executed"; executionId: ExecutionId; outcome: Outcome }
-  /** The answer to a `retract` that came too late; the execution's outcome follows when it ends. */
+  /** A `retract` came after the execution had started. Its outcome follows when it ends. */
   | { type: "claimed"; executionId: ExecutionId }
   /**
-   * The task left its slot and goes on elsewhere. Executions behind it are `returned` first;
-   * `executor-ready` follows when the slot can run again.
+   * The task left its slot and keeps running. Executions queued behind it are `returned` first, and
+   * `executor-ready` follows when the slot is usable again.
    */
   | { type: "seceded"; executionId: ExecutionId }
-  /** The slot accepts executions: at first, and after `executor-lost` or `seceded`. */
+  /** The slot accepts executions. Sent at startup, and after `executor-lost` or `seceded`. */
   | { type: "executor-ready"; slot: SlotNumber }
-  /** The slot accepts no executions for now. The fate of its executions is told by `executed`. */
+  /** The slot is temporarily unusable. Each of its executions gets an `executed` event. */
   | { type: "executor-lost"; slot: SlotNumber }
   /** `arrived` (bytes per key) may lack keys that the peer no longer has. */
   | {
@@ -108,9 +109,9 @@ export type WorkerEvent =
       arrived: ReadonlyMap<TaskKey, number>;
       during?: Span;
     }
-  /** A spilled value is in memory again. After `drop` the store says nothing more of a key. */
+  /** A spilled value was read back, if `ok`. The store sends no events for a key after its `drop`. */
   | { type: "loaded"; key: TaskKey; ok: boolean; during?: Span }
-  /** `ok`: the value is on disk alone and takes `bytes` there; else it is still in memory. */
+  /** A spill ended. If `ok`, the value is only on disk, where it takes `bytes`. Otherwise it is still in memory. */
   | {
       type: "spilled";
       key: TaskKey;
@@ -119,15 +120,15 @@ export type WorkerEvent =
       problem?: string;
       during?: Span;
     }
-  /** A `serve` is over: acknowledged, or the peer is gone. */
+  /** A `serve` ended, because the peer acknowledged it or disconnected. */
   | { type: "served"; requestId: RequestId }
-  /** Real memory of this process and of its descendants; and how busy all were, 100 for one processor. */
+  /** The resident memory of this process and its descendants, and their CPU use (100 per core). */
   | { type: "memory"; processBytes: number; childrenBytes?: number; cpuPercent?: number }
-  /** In place of that, while the process can open no file. */
+  /** Sent instead of `memory` while the process cannot open files. */
   | { type: "out-of-files" }
-  /** `get_data`, `update_data`, `gather`, `free_keys` and `terminate`; reads use the view. */
+  /** A `get_data`, `update_data`, `gather`, `free_keys` or `terminate` request. Read-only requests use view.ts. */
   | { type: "request"; requestId: RequestId; request: WorkerRequest }
-  /** The peer went away before it was answered. */
+  /** The peer disconnected before its request was answered. */
   | { type: "request-gone"; requestId: RequestId }
   /** Hand over and exit within `graceMs`. With Infinity, running tasks may take as long as they need. */
   | { type: "leave"; graceMs: number; reason: string };

@@ -1,15 +1,15 @@
-// What belongs to each execution while it is under way. A `Map` would do, but one whose entries come and go
-// leaves old tables behind that still point to them. V8 then moves all that a short task has allocated
-// into its old generation, and collects it only there.
+// A map keyed by execution id. A `Map` with high turnover leaves old hash tables that still reference
+// deleted entries, so V8 promotes the allocations of short tasks to the old generation, where collecting
+// them is expensive.
 import { assert } from "@acme/protocol";
 import type { ExecutionId } from "./events.js";
 
-/** Like a `Map` whose keys are added in ascending order. */
+/** Like a `Map`, but keys must be added in ascending order. */
 export class ExecutionMap<Value extends object> {
   readonly #ids: ExecutionId[] = [];
-  /** Undefined where one was deleted. */
+  /** Deleted entries are undefined. */
   readonly #values: (Value | undefined)[] = [];
-  /** The part of both lists that is in use. */
+  /** `#first` and `#end` delimit the used part of both arrays. */
   #first = 0;
   #end = 0;
   #size = 0;
@@ -46,12 +46,12 @@ export class ExecutionMap<Value extends object> {
     while (this.#first < this.#end && this.#values[this.#first] === undefined) this.#first += 1;
   }
 
-  /** The oldest. */
+  /** The oldest value. */
   get first(): Value | undefined {
     return this.#size === 0 ? undefined : this.#values[this.#first];
   }
 
-  /** As they are now, the oldest first. */
+  /** Returns a snapshot of the values, oldest first. */
   values(): Value[] {
     return this.#values.slice(this.#first, this.#end).filter((value) => value !== undefined);
   }
@@ -60,7 +60,7 @@ export class ExecutionMap<Value extends object> {
     const ids = this.#ids;
     let low = this.#first;
     let high = this.#end;
-    // Most executions end in their turn, so the search begins with the oldest.
+    // Most executions finish in order, so the binary search tries the oldest first.
     for (let at = low; low < high; at = (low + high) >>> 1) {
       if (ids[at] === id) return at;
       if (ids[at]! < id) low = at + 1;

@@ -1,5 +1,5 @@
-// Values that we lack: which peer is asked for what, what becomes of the answer, and who has what.
-// Looked at once per step: one fetch per peer, bounded connections and bytes, tasks by priority.
+// Fetches values from peers, and tracks which peers hold them. Fetches are planned once per step in
+// priority order, with at most one per peer and with limits on connections and bytes.
 import type { WireKey, WorkerAddress } from "@acme/protocol";
 import type { FetchId, RequestId, WorkerEvent } from "./events.js";
 import { noteMove, sendFinished } from "./finish.js";
@@ -37,7 +37,7 @@ export function planFetches(core: Core): void {
   }
 }
 
-// The peer that has the most urgent task, among those that are free to be asked.
+// Returns the available peer that holds the most urgent key.
 function pickPeer(core: Core): Peer | null {
   let best: Peer | null = null;
   let bestTask: Task | null = null;
@@ -84,7 +84,7 @@ function incomingRoom(core: Core): number {
   return limit * core.state.limits.incomingFraction - core.state.incomingBytes;
 }
 
-/** A peer answered, said busy, or cannot be reached. */
+/** Handles the end of a fetch, whether the peer answered, was busy or was unreachable. */
 export function fetchEnded(core: Core, event: Fetched): void {
   const { state } = core;
   const fetch = state.fetches.get(event.fetchId);
@@ -118,7 +118,7 @@ export function fetchEnded(core: Core, event: Fetched): void {
 const isToRun = ({ computation, state }: Task): boolean =>
   computation !== null && state !== "memory" && state !== "error";
 
-// True if the value is now a replica here that the scheduler has to hear of.
+// Updates one task after its fetch. Returns true if it is a new replica to report to the scheduler.
 function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | undefined): boolean {
   if (task.state === "cancelled") {
     giveUp(core, task);
@@ -135,7 +135,7 @@ function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | unde
   return !computed;
 }
 
-// Whatever else was to come from it comes from others, or is missing.
+// Stops fetching from a peer. Its keys are fetched from other holders, or become `missing`.
 function failPeer(core: Core, peer: Peer): void {
   for (const task of [...peer.tasks]) {
     removeHolder(core, task, peer.address);
@@ -143,7 +143,7 @@ function failPeer(core: Core, peer: Peer): void {
   }
 }
 
-/** Adds holders of a key. Hearing that we are one ourselves while we are not is an error. */
+/** Adds holders of a key. If the scheduler wrongly lists this worker, it is corrected. */
 export function addHolders(core: Core, task: Task, holders: readonly string[]): void {
   const own = core.state.options.address;
   for (const address of holders as readonly WorkerAddress[]) {
@@ -158,7 +158,7 @@ export function addHolders(core: Core, task: Task, holders: readonly string[]): 
   if (task.state === "missing" && task.whoHas !== null) release(core, task);
 }
 
-/** Replaces the holders of a key by what the scheduler says now. */
+/** Replaces the holders of a key with the scheduler's current list. */
 export function replaceHolders(core: Core, task: Task, holders: readonly string[]): void {
   const looksForIt = task.state === "fetch" || task.state === "missing";
   if (task.state === "fetch") leaveFetch(core, task);
@@ -176,7 +176,7 @@ function denyReplica(core: Core, task: Task): void {
   send(core, { op: "release-worker-data", key: task.wire, stimulus_id: core.stimulusId });
 }
 
-/** A peer is gone: nothing is expected from it any more. */
+/** Removes a worker that has left the cluster from the lists of holders. */
 export function forgetPeer(core: Core, address: WorkerAddress): void {
   const peer = core.state.peers.get(address);
   if (peer === undefined) return;
@@ -187,7 +187,7 @@ export function forgetPeer(core: Core, address: WorkerAddress): void {
   dropIdlePeer(core, peer);
 }
 
-/** Asks the scheduler who has what is missing: new ones at once, all of them now and then. */
+/** Asks the scheduler for the holders of missing keys: new keys immediately, and all keys periodically. */
 export function refreshMissing(core: Core): void {
   const { state } = core;
   if (state.missing.size === 0 || state.link === null) return;
@@ -200,13 +200,13 @@ export function refreshMissing(core: Core): void {
   if (due) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;
 }
 
-/** A peer said busy: it is left alone for a while. */
+/** Backs off from a peer that answered "busy". */
 function letRest(core: Core, peer: Peer): void {
   peer.busyUntilMs = core.nowMs + core.state.limits.busyRetryMs;
   core.state.resting.add(peer);
 }
 
-/** Peers that have rested may be asked again. */
+/** Ends the back-off periods that have expired. */
 function endRests(core: Core): void {
   for (const peer of core.state.resting) {
     if (peer.busyUntilMs > core.nowMs) continue;
@@ -239,7 +239,7 @@ export function gatherRequested(
   answerIfDone(core, gather);
 }
 
-/** The peer that asked is gone. */
+/** Cancels a gather whose requester has disconnected. */
 export function gatherGone(core: Core, requestId: RequestId): void {
   const gather = core.state.gathers.get(requestId);
   if (gather === undefined) return;

@@ -1,5 +1,5 @@
-// The end of an execution: a value, an error, or nothing. What it means depends on whether the task
-// is still wanted; what is reported carries the run id of the latest request.
+// Handles the end of an execution, depending on whether the task is still wanted. Reports to the scheduler
+// carry the run id of its latest request.
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForOthers } from "./only-python.js";
@@ -12,7 +12,7 @@ const noMetadata: ReadonlyMap<string, unknown> = new Map();
 /** Weight of the newest duration in the moving average, as in dask. */
 const newestWeight = 0.5;
 
-/** An execution ended. One that is not known any more ended before; its value is not kept. */
+/** Handles an execution's outcome. An unknown execution is ignored, and its value is not kept. */
 export function executionEnded(core: Core, executionId: number, outcome: Outcome): void {
   const execution = core.state.executions.get(executionId);
   if (execution === undefined) return;
@@ -39,7 +39,7 @@ export function executionEnded(core: Core, executionId: number, outcome: Outcome
   }
 }
 
-// A steal request that waited for this: an execution that comes back unstarted can be stolen.
+// Answers pending steal requests. Returns true if the task is stolen, which requires that it never started.
 function answerAtEnd(core: Core, execution: Execution, outcome: Outcome): boolean {
   if (execution.steals === null) return false;
   const { task } = execution;
@@ -84,8 +84,9 @@ function failExecution(core: Core, task: Task, execution: Execution, outcome: Fa
   move(core, task, "error");
 }
 
-// A run that moved out of its slot cannot be handed over again, and a worker may start none.
-// Without a scheduler the task is no longer ours: what does not run is not offered to the next.
+// Requeues a task whose execution produced no result. It goes back to the scheduler if it had seceded or
+// the worker accepts no work. Without a scheduler it is dropped, because only running tasks are reported on
+// reconnection.
 function runAgain(core: Core, task: Task): void {
   if (core.state.link === null) {
     giveUp(core, task);
@@ -120,7 +121,7 @@ function keepResult(core: Core, task: Task, execution: Execution, outcome: OkOut
   keepValue(core, task, { source: "execution", id: execution.executionId, nbytes: outcome.nbytes });
 }
 
-/** Reports a task in memory, with the run id it was last asked for. */
+/** Sends `task-finished` with the task's latest run id. */
 export function sendFinished(core: Core, task: Task, inline: Serialized | undefined): void {
   const { finished } = task;
   const message: Extract<WorkerToScheduler, { op: "task-finished" }> = {
@@ -152,7 +153,7 @@ function sendErred(core: Core, task: Task, execution: Execution, outcome: Failed
     startstops: startstops(core, task, outcome),
     stimulus_id: core.stimulusId,
   };
-  // Dask's scheduler takes no fields but its own.
+  // Dask's scheduler rejects unknown fields.
   if (!core.state.acme) send(core, message);
   else send(core, { ...message, ...onlyOurs(outcome) });
 }
@@ -165,7 +166,7 @@ function onlyOurs({ type, death, argumentsText }: FailedOutcome) {
   };
 }
 
-/** What a run took, after all that was done for it; each is told once. */
+/** Returns the timings of a run and of its preceding transfers and disk I/O. Each of those is reported only once. */
 function startstops(core: Core, task: Task, run: Span): Map<string, unknown>[] {
   const { state } = core;
   const compute = startStop("compute", run);
@@ -187,8 +188,9 @@ function startStop(action: string, { startMs, stopMs }: Span): Map<string, unkno
 type Move = { readonly action: "transfer" | "disk-read" | "disk-write"; readonly source?: string };
 
 /**
- * A value came or went, to be told with the end of the task that waited for it; null: with the next
- * that ends here. As in dask, it is told of one task, though others may have waited too.
+ * Records a transfer or disk operation, to be reported when `task` finishes. If `task` is null, it is
+ * reported with the next task to finish. As in Dask, it is attributed to one task even if several waited
+ * for it.
  */
 export function noteMove(
   core: Core,
@@ -232,7 +234,7 @@ export function executionSeceded(core: Core, executionId: number): void {
   answerSteals(core, execution, task.state);
 }
 
-/** Reports that a task has left its slot; `tookS` is null if that was told before. */
+/** Reports that a task has seceded. `tookS` is null if the report is a repeat. */
 export function sendSeceded(core: Core, task: Task, tookS: number | null): void {
   send(core, {
     op: "long-running",

@@ -1,5 +1,5 @@
-// The worker core as the shell and the simulator see it; nothing else of `core` is for others.
-// Executors and the store import the types of events and outbox directly.
+// The worker core's interface for the shell and the simulator. The executors and the store import event and
+// outbox types directly.
 
 export { exitCodes, type WorkerLimits, workerLimits } from "../limits.js";
 export type { WorkerEvent } from "./events.js";

@@ -1,20 +1,20 @@
-// Tasks that only Python can run and that came here all the same: a scheduler of dask's knows no
-// languages and gives any worker any task. They are held for others to steal, given back now and
-// then, and at last fail with what to do. A scheduler of our own never sends one by mistake.
+// Handles Python-only tasks from Dask's scheduler, which is unaware of languages. Such a task is held so
+// that a Python worker can steal it, is rescheduled periodically, and finally fails with advice. acme's
+// scheduler never sends one by mistake.
 import { type Core, send } from "./state.js";
 import type { Task } from "./task.js";
 import { giveUp } from "./task-machine.js";
 
-/** Who asks for this wants a worker like this one. */
+/** A task that requests this resource is meant for a JavaScript worker. */
 const ourResource = "LANG-js";
-/** What such a task is held with: no worker of ours ever has it. */
+/** Held tasks are made to require this resource, which the worker lacks, so that they never start. */
 const pythonResources: ReadonlyMap<string, number> = new Map([["LANG-py", 1]]);
 const pythonConstraint = JSON.stringify([1, ...pythonResources]);
 
 /**
- * An execution turned out to be Python's: from now on nothing here suffices for it.
+ * Holds a task that turned out to need Python, by giving it a constraint that this worker cannot meet.
  *
- * @returns false if holding it would help nobody
+ * @returns false if holding would not help, and the task should fail
  */
 export function holdForOthers(core: Core, task: Task): boolean {
   const { state, nowMs } = core;
@@ -38,9 +38,9 @@ export function holdForOthers(core: Core, task: Task): boolean {
 }
 
 /**
- * Gives back what nobody stole for long enough. Dask's scheduler picks the worker with least to do,
- * which would be this one again, or another like it: so it is said to be paused for a while, until
- * the others of its kind have given the task back too.
+ * Reschedules held tasks that were not stolen in time. Dask's scheduler would pick the least busy worker,
+ * probably this one again. So the worker reports itself as paused until other JavaScript workers have had
+ * time to return the task too.
  */
 export function giveBackForPython(core: Core): void {
   const { state, nowMs, stimulusId: stimulus_id } = core;
@@ -61,7 +61,7 @@ export function giveBackForPython(core: Core): void {
   }
 }
 
-/** When {@link giveBackForPython} has something to do; infinite: never. */
+/** Returns when {@link giveBackForPython} is next due, or Infinity. */
 export function pythonDueMs(core: Core): number {
   let dueMs = core.state.steppedAsideUntilMs ?? Number.POSITIVE_INFINITY;
   for (const task of heldTasks(core)) dueMs = Math.min(dueMs, heldUntilMs(task));
@@ -71,6 +71,6 @@ export function pythonDueMs(core: Core): number {
 const heldTasks = ({ state }: Core): Iterable<Task> =>
   state.constrained.get(pythonConstraint)?.values() ?? [];
 
-/** Others may want the same resource, of a worker that was given some. */
+/** Infinity for tasks in the same heap that really requested the resource, and are not being held. */
 const heldUntilMs = ({ computation }: Task): number =>
   computation?.heldUntilMs ?? Number.POSITIVE_INFINITY;

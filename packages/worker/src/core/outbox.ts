@@ -1,6 +1,5 @@
-// Everything a worker wants done, as plain data. `exec` and `store` are ordered lists: the shell
-// does them first to last, and `store` before `exec`. Emptied by the shell after every step.
-// Corresponds to the instructions of dask's worker state machine.
+// The output of a step of the worker core. The shell executes `store` and then `exec`, each in order, and
+// empties the outbox after every step. Corresponds to the instructions of Dask's worker state machine.
 import type {
   NativeRunSpec,
   Pickled,
@@ -13,7 +12,7 @@ import type {
 import type { ExecutionId, FetchId, RequestId, SlotNumber } from "./events.js";
 
 export type ExecutorKind = "thread" | "process";
-/** What to run: our own form, or a payload of a Python client. */
+/** A task's specification, in acme's format or as a Python client's payload. */
 export type RunSpec = NativeRunSpec | Serialized | Pickled;
 
 /** Tasks of one slot run in the order given, one at a time. */
@@ -23,13 +22,13 @@ export interface ExecuteInstruction {
   slot: SlotNumber;
   key: TaskKey;
   runSpec: RunSpec;
-  /** Keys of the inputs; all are in the store's memory when this is read. */
+  /** The keys of the inputs, which are all in the store's memory at this point. */
   dependencies: readonly TaskKey[];
-  /** `process`: in the slot's child process instead of its thread. */
+  /** With `process`, the task runs in the slot's child process instead of its thread. */
   executor: ExecutorKind;
-  /** Alone in a child process: it was on a worker that died. */
+  /** Whether to run the task alone in a child process, because it was on a worker that died. */
   isolate: boolean;
-  /** How much of the resource `GPU` it has taken. */
+  /** The amount of the `GPU` resource reserved for the task. */
   gpus?: number | undefined;
 }
 
@@ -37,24 +36,24 @@ export type ExecInstruction =
   | { type: "learn"; template: string; name: string; body: Serialized }
   | { type: "forget"; template: string }
   | ExecuteInstruction
-  /** AbortSignal, a grace, then kill; `executed` follows whatever happens. */
+  /** Aborts the task's signal, and kills the executor after a grace period. `executed` always follows. */
   | { type: "cancel"; executionId: ExecutionId }
-  /** Give it back unless it started: `executed` with `returned`, or `claimed`. */
+  /** Takes back an execution. Answered by `executed` with `returned`, or by `claimed` if it has started. */
   | { type: "retract"; executionId: ExecutionId };
 
-/** Where a value that enters the store waits: an execution, a fetch, or an `update_data` request. */
+/** The origin of a value that enters the store: an execution, a fetch, or an `update_data` request. */
 export type ValueSource = "execution" | "fetch" | "request";
 
 export type StoreInstruction =
   | { type: "keep"; key: TaskKey; source: ValueSource; id: ExecutionId | FetchId | RequestId }
-  /** Forget the value, in memory and on disk, whatever is under way. */
+  /** Deletes the value from memory and disk, even during a spill or load. */
   | { type: "drop"; key: TaskKey }
   | { type: "spill"; key: TaskKey }
-  /** The file stays, and with it the value until it is dropped. */
+  /** Reads a spilled value into memory. Its file is kept until the value is dropped. */
   | { type: "load"; key: TaskKey }
-  /** Forget the copy in memory of a value that is in a file too. */
+  /** Frees the in-memory copy of a value that is also on disk. */
   | { type: "unload"; key: TaskKey }
-  /** Answer `get_data` with these keys; a key asked for but absent is not among them. */
+  /** Answers `get_data` with these keys, which omit any requested keys that are not here. */
   | { type: "serve"; requestId: RequestId; keys: readonly TaskKey[] };
 
 /** Ask a peer for values with `get_data`; `fetched` follows. */
@@ -62,7 +61,7 @@ export interface FetchInstruction {
   fetchId: FetchId;
   peer: WorkerAddress;
   keys: readonly TaskKey[];
-  /** Expected size, bytes. */
+  /** The expected size in bytes. */
   nbytes: number;
 }
 
@@ -78,7 +77,7 @@ export interface LogEntry {
   fields?: Readonly<Record<string, unknown>>;
 }
 
-/** Adds a line to the log of one step, of a worker's core or a nanny's. */
+/** Adds a log entry to the outbox of a worker or nanny core. */
 export function log(
   { out }: { readonly out: { readonly log: LogEntry[] } },
   level: LogEntry["level"],
@@ -88,21 +87,21 @@ export function log(
   out.log.push({ level, message, fields });
 }
 
-/** Why the worker is done. */
+/** Why the worker has shut down. */
 export interface Left {
-  /** `asked` by the scheduler, an rpc or a signal; the others mean the scheduler is lost. */
+  /** `asked` means a request by the scheduler, an RPC or a signal. The other reasons mean a lost scheduler. */
   reason: "asked" | "unreachable" | "missing";
-  /** 0 when asked, which the nanny takes as deliberate. */
+  /** 0 for a requested shutdown, which tells the nanny that the exit was deliberate. */
   exitCode: number;
   message: string;
-  /** It was asked by a scheduler that ends itself. */
+  /** Set if the scheduler itself is shutting down. */
   schedulerEnded?: true;
 }
 
-/** One for each step. */
+/** The output of one step. */
 export class Outbox {
   toScheduler: WorkerToScheduler[] = [];
-  /** So long may these wait for others to go along with them; 0: they leave now. */
+  /** How long the shell may delay `toScheduler` for batching. 0 means send now. */
   mayWaitMs = 0;
   store: StoreInstruction[] = [];
   exec: ExecInstruction[] = [];
@@ -112,12 +111,12 @@ export class Outbox {
   calls: Extract<SchedulerRequest, { op: "heartbeat_worker" }>[] = [];
   /** Close the link and register anew, with `registration(state)` from the view. */
   reconnect = false;
-  /** Free memory that nobody uses: real memory is above what may be stored. */
+  /** Requests a garbage collection, because process memory is above the spill threshold. */
   collectGarbage = false;
-  /** Why only a new process helps. It ends without a goodbye, so that the tasks that run are suspected. */
+  /** If set, why the process must restart. It exits without notice, so the scheduler suspects its running tasks. */
   stuck: string | null = null;
   log: LogEntry[] = [];
-  /** Call `step` again no later than this, milliseconds of the same clock; null: no need. */
+  /** The time by which `step` must be called again, or null if no timer is needed. */
   wakeAtMs: number | null = null;
   /** Once set, send what is in `toScheduler` and end the process. */
   left: Left | null = null;

@@ -1,6 +1,6 @@
-// Which slot runs what next, decided once per step. Each slot has as much ahead of time as is known
-// to take no longer; everything else stays in the heaps, where it can be stolen. What waits in a
-// slot and would start sooner elsewhere, or had better not start, is taken back.
+// Assigns ready tasks to slots, once per step. Each slot prefetches a limited amount of work of known
+// duration. Other tasks stay in the heaps, where they can be stolen. Prefetched tasks are retracted if they
+// could start sooner in another slot, or if the worker pauses.
 import type { WireKey } from "@acme/protocol";
 import type { SlotNumber } from "./events.js";
 import { type Core, findTask, isUnstarted, type SlotState, send } from "./state.js";
@@ -32,8 +32,9 @@ export function fillSlots(core: Core): void {
   }
 }
 
-// The best task that the resources allow. A task that wants several slots holds back the others
-// until they are free, or it would never run; one that lacks resources does not.
+// Returns the highest-priority task whose resources are available. A task that needs several slots blocks
+// lower-priority tasks until they are free, so that it cannot starve. A task that lacks resources blocks
+// nothing.
 function bestTask(core: Core): Task | null {
   const { ready, constrained } = core.state;
   let best = ready.peek() ?? null;
@@ -68,7 +69,7 @@ function readInputs(core: Core, task: Task): void {
   for (const input of task.dependencies) if (awaitValue(core, input, task)) task.loading += 1;
 }
 
-/** An input is in memory again; the task goes back to its heap with the last one. */
+/** Records that an input was read from disk. After the last input, the task returns to its heap. */
 export function inputLoaded(core: Core, task: Task): void {
   task.loading -= 1;
   if (task.loading > 0) return;
@@ -77,7 +78,7 @@ export function inputLoaded(core: Core, task: Task): void {
   if (core.state.pausedFor.size > 0) unpinInputs(core, task);
 }
 
-/** Lets go of inputs read ahead: a paused worker must be able to spill them, or stays paused. */
+/** Unpins inputs that were read ahead. A paused worker must be able to spill them, or it would never resume. */
 export function releaseReadAhead(core: Core): void {
   for (const task of core.state.ready.values()) unpinInputs(core, task);
   for (const heap of core.state.constrained.values()) {
@@ -132,7 +133,7 @@ function furtherSlots(core: Core, first: SlotState, count: number): number[] {
   return further;
 }
 
-/** @param share - 1 takes what the execution needs, -1 gives it back */
+/** @param share - 1 to acquire the execution's resources, or -1 to release them */
 export function useResources({ state }: Core, { computation }: Execution, share: 1 | -1): void {
   if (computation.resources === null) return;
   for (const [name, amount] of computation.resources) {
@@ -140,11 +141,11 @@ export function useResources({ state }: Core, { computation }: Execution, share:
   }
 }
 
-/** Null: not known, or it wants its slot alone; nothing waits behind it then. */
+/** Returns null if the duration is unknown or the task needs its slot to itself. Nothing is queued behind it then. */
 const expectedMsOf = ({ executor, slots, template }: Computation): number | null =>
   executor === "process" || slots > 1 ? null : (template?.durationMs ?? null);
 
-/** Null: the task stays where it is. */
+/** Returns the slot where a task would start first, or null if the task must wait. */
 function chooseSlot(core: Core, task: Task): SlotState | null {
   const computation = task.computation!;
   const alone = computation.executor === "process" || computation.slots > 1;
@@ -164,7 +165,7 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
   return idle < computation.slots && alone ? null : best;
 }
 
-/** When a slot with executions will be done with them, by experience. */
+/** Estimates when a busy slot will finish its executions. */
 const freeAtMs = (slot: SlotState): number => (slot.executions[0]?.startedMs ?? 0) + slot.plannedMs;
 
 function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
@@ -183,15 +184,15 @@ function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number
   return slot.plannedMs + expectedMs <= (isShort ? limits.shortPrefetchMs : limits.prefetchMs);
 }
 
-/** Ready to run, and free for a task that wants it alone. */
+/** Whether a slot is ready and completely unoccupied. */
 const isIdle = (slot: SlotState): boolean =>
   slot.ready && slot.executions.length === 0 && slot.lentTo === null;
 
-/** The execution that runs in its slot; those behind it wait there. */
+/** Whether an execution is running, as opposed to being queued in its slot. */
 export const isHead = (core: Pick<Core, "state">, execution: Execution): boolean =>
   execution.seceded || core.state.slots[execution.slot]?.executions[0] === execution;
 
-/** The execution ended or went on elsewhere; the one behind it starts now. */
+/** Removes a finished or seceded execution from its slot, and starts the clock for the next. */
 export function takeFromSlot(core: Core, execution: Execution): void {
   if (execution.seceded) return;
   const slot = core.state.slots[execution.slot] as SlotState;
@@ -202,19 +203,19 @@ export function takeFromSlot(core: Core, execution: Execution): void {
   } else {
     slot.executions.splice(slot.executions.indexOf(execution), 1);
   }
-  // Set anew when empty, so that rounding never adds up.
+  // Reset to zero when empty, so that rounding errors do not accumulate.
   slot.plannedMs = slot.executions.length === 0 ? 0 : slot.plannedMs - (execution.expectedMs ?? 0);
   for (const other of execution.alsoSlots) (core.state.slots[other] as SlotState).lentTo = null;
 }
 
-/** When the running execution of a slot is overdue; null: nothing waits behind it. */
+/** Returns when a slot's running execution becomes overdue, or null if nothing is queued behind it. */
 export function overdueAtMs(core: Core, slot: SlotState): number | null {
   const head = slot.executions[0];
   if (head === undefined || slot.executions.length === 1) return null;
   return head.startedMs + (head.expectedMs ?? 0) + core.state.limits.overdueMs;
 }
 
-/** Whether the executor of a slot takes executions. */
+/** Records whether a slot's executor accepts executions. */
 export function setReady(core: Core, slot: SlotNumber, ready: boolean): void {
   const state = core.state.slots[slot];
   if (state !== undefined) state.ready = ready;
@@ -238,7 +239,7 @@ export function retract(core: Core, execution: Execution): void {
   core.out.exec.push({ type: "retract", executionId: execution.executionId });
 }
 
-/** Quick tasks start before they could come back. */
+/** Whether a slot's queue is worth retracting from. Short tasks would start before the retraction arrived. */
 const waitsLong = (core: Core, { executions, plannedMs }: SlotState): boolean =>
   executions.length > 1 && plannedMs > core.state.limits.prefetchMs;
 
@@ -255,8 +256,8 @@ function takeForIdle(core: Core): void {
   }
 }
 
-// Steal requests are answered with the state before anything is released. For an execution that was
-// handed over but may not have started the executor is asked first.
+// Answers a steal request with the task's state before it is released. If the task is queued in an
+// executor, the answer waits for the result of a retraction.
 export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
   const execution = task?.execution ?? null;
@@ -272,7 +273,7 @@ export function stealRequested(core: Core, wire: WireKey, stimulusId: string): v
   if (task !== undefined && isUnstarted(task)) giveUp(core, task);
 }
 
-/** A retract came too late: the execution runs. */
+/** Handles a retraction that failed because the execution has started. */
 export function executionClaimed(core: Core, executionId: number): void {
   const execution = core.state.executions.get(executionId);
   if (execution === undefined) return;

@@ -1,6 +1,5 @@
-// When memory runs short: what is written to disk, what leaves memory because a file has it, when
-// nothing new is begun, and what happens while the disk takes nothing. Thresholds are dask's;
-// values go by least recent use.
+// Manages memory pressure: spills the least recently used values, pauses the worker, and handles a full
+// disk. The thresholds are the same as Dask's.
 import { handBackUnstarted, reportStatus } from "./connection.js";
 import type { WorkerEvent } from "./events.js";
 import { noteMove } from "./finish.js";
@@ -11,7 +10,7 @@ import type { Task } from "./task.js";
 import { release } from "./task-machine.js";
 import { dropIdle, endSpilling, placeInMemory, serveWith, startLoading } from "./values.js";
 
-/** Real memory was measured. */
+/** Applies a measurement of process memory, pausing or resuming the worker as needed. */
 export function memoryMeasured(core: Core, processBytes: number): void {
   const { state } = core;
   const limit = state.options.memoryLimitBytes;
@@ -37,8 +36,8 @@ export function memoryMeasured(core: Core, processBytes: number): void {
 }
 
 /**
- * More is stored than may be, and the disk is at it: results of what would begin now might come
- * faster than they can be written. Corresponds to dask writing before it takes the next result.
+ * Whether memory is over its target while spills are in progress. New tasks must then wait, because they
+ * could produce results faster than the disk takes them. Dask achieves this by spilling synchronously.
  */
 export function spillsLag(core: Core): boolean {
   return core.state.spilling > 0 && isOver(core);
@@ -51,7 +50,7 @@ function isOver(core: Core): boolean {
   return processBytes > options.memoryLimitBytes * limits.spillFraction;
 }
 
-// Bytes of values in memory beyond what may be there, once all spills under way have ended.
+// Returns by how much stored values will exceed the memory target once the current spills have finished.
 const managedExcess = (core: Core): number => {
   const { state } = core;
   const limit = state.options.memoryLimitBytes;
@@ -59,10 +58,10 @@ const managedExcess = (core: Core): number => {
   return state.memoryBytes - state.spillingBytes - limit * state.limits.targetFraction;
 };
 
-/** Whether something is to be spilled as soon as the disk takes it. */
+/** Whether there are values to spill as soon as the disk allows it. */
 export const wantsSpill = (core: Core): boolean => core.state.idle.size > 0 && isTooMuch(core);
 
-/** Starts as many spills as memory asks for; the rest follows as they end. */
+/** Starts spills up to the concurrency limit. Later steps start more as these finish. */
 export function planSpills(core: Core): void {
   const { state } = core;
   const isBlocked = core.nowMs < state.spillBlockedUntilMs;
@@ -70,7 +69,7 @@ export function planSpills(core: Core): void {
   if (isStuck(core)) pauseForDisk(core);
   else endDiskPause(core);
   if (isBlocked) return;
-  // A disk that was full is tried with one value.
+  // After a failed write, test the disk with a single value.
   const atOnce = state.spillBlockedUntilMs > 0 ? 1 : state.limits.spillsAtOnce;
   for (const task of state.idle) {
     if (!isTooMuch(core)) return;
@@ -80,9 +79,9 @@ export function planSpills(core: Core): void {
   }
 }
 
-// The disk took nothing lately, and memory wants to spill. What is being tried may fail again. The
-// room up to the pause limit is needed to read what is finished. Without values in memory it is full of
-// something else: nothing will be tried that could show that the disk is in order again.
+// Whether the last write failed and memory is over its target. A retry in progress may fail too, and the
+// headroom below the pause limit is needed to read results back. Without stored values this is false,
+// because no write could ever end the pause.
 const isStuck = (core: Core): boolean =>
   core.state.spillBlockedUntilMs > 0 && core.state.memoryBytes > 0 && isOver(core);
 
@@ -124,7 +123,7 @@ export function spillEnded(core: Core, event: Extract<WorkerEvent, { type: "spil
     state.diskBytes += event.bytes;
     placeOnDisk(core, task);
     noteMove(core, null, { action: "disk-write" }, event.during);
-    // Nothing is in the way of the next one.
+    // The disk works, so lift any block on spilling.
     state.spillBlockedUntilMs = 0;
     if (task.waiters !== null) startLoading(core, task);
     return;
@@ -159,10 +158,10 @@ function wakeWaiters(core: Core, task: Task): void {
   }
 }
 
-// A full disk: all that is finished is kept, nothing more is begun as soon as memory holds too
-// much, what has not started is given back, and writing is tried again later.
+// When the disk is full, finished results are kept and writing is retried later. Once memory exceeds its
+// target, the worker pauses and returns its unstarted tasks.
 
-/** A value could not be written. */
+/** Blocks spilling for a while after a failed write. */
 function diskFailed(core: Core, problem: string | undefined): void {
   const { state } = core;
   const isNew = state.spillBlockedUntilMs === 0;
@@ -178,8 +177,8 @@ function diskFailed(core: Core, problem: string | undefined): void {
 }
 
 /**
- * Memory holds too much and nothing can be spilled. This may last, so that unlike in a pause for
- * memory, tasks that wait here go to other workers.
+ * Pauses because memory is over its target and spilling fails. Unlike an ordinary memory pause this may
+ * last long, so unstarted tasks are returned to the scheduler.
  */
 function pauseForDisk(core: Core): void {
   const { state } = core;
@@ -191,7 +190,7 @@ function pauseForDisk(core: Core): void {
     memoryBytes: state.memoryBytes,
     diskBytes: state.diskBytes,
   });
-  // Before tasks are given back, or they would come here again.
+  // Report the pause first, or the scheduler would assign the returned tasks here again.
   reportStatus(core);
   if (!state.closing) handBackUnstarted(core);
 }

@@ -1,5 +1,5 @@
-// All that a worker core knows, and what is handed around during one step. Plain data and no rules;
-// read it from outside through view.ts. Corresponds to WorkerState of dask's worker state machine.
+// The state of the worker core, and the context passed around during a step. Code outside the core reads it
+// through view.ts. Corresponds to WorkerState in Dask's worker state machine.
 import {
   ownKey,
   type TaskKey,
@@ -27,36 +27,36 @@ import {
 export interface WorkerCoreOptions {
   /** The address that peers and the scheduler know. */
   address: WorkerAddress;
-  /** Tells this process from an earlier one under the same address. */
+  /** Distinguishes this process from an earlier worker with the same address. */
   serverId: string;
-  /** Slots for tasks. */
+  /** The number of task slots. */
   nthreads: number;
-  /** Null: no limit; nothing is spilled and nothing pauses. */
+  /** Null for no limit, which disables spilling and memory pauses. */
   memoryLimitBytes: number | null;
-  /** What this worker has of each named resource. */
+  /** The total amount of each named resource. */
   resources?: ReadonlyMap<string, number>;
   limits?: Partial<WorkerLimits>;
-  /** Without a scheduler it does not give up while tasks are running. */
+  /** Whether to keep running tasks going after the reconnection timeout has expired. */
   finishesTasks?: boolean | undefined;
 }
 
-/** `init` until registered; the others are dask's words. */
+/** `init` until the worker is registered. The other statuses are Dask's. */
 export type CoreStatus = "init" | "running" | "paused" | "closing_gracefully" | "closed";
 
 export interface SlotState {
   readonly slot: SlotNumber;
   ready: boolean;
-  /** In the order of execution; the first is the one that runs. */
+  /** The slot's queue. The first execution is running. */
   executions: Execution[];
   /** Sum of the expected durations of `executions`. */
   plannedMs: number;
-  /** Occupied by a task that takes several slots and runs in another one. */
+  /** The multi-slot execution that occupies this slot while running in another. */
   lentTo: Execution | null;
 }
 
 export interface Peer {
   readonly address: WorkerAddress;
-  /** Tasks in `fetch` that it has. */
+  /** The tasks in state `fetch` whose values this peer holds. */
   readonly tasks: Set<Task>;
   /** The fetch under way. */
   fetchId: FetchId | null;
@@ -67,23 +67,23 @@ export class WorkerState {
   readonly options: Required<Omit<WorkerCoreOptions, "limits">>;
   readonly limits: WorkerLimits;
   status: CoreStatus = "init";
-  /** Leaving: by order of the scheduler, or by itself and then until `leaveAtMs`. */
+  /** Whether the worker is retiring, at the scheduler's request or on its own (with the deadline `leaveAtMs`). */
   closing = false;
-  /** Why it is paused; empty: it is not. */
+  /** The reasons for a pause. Empty if the worker is not paused. */
   readonly pausedFor = new Set<"memory" | "disk" | "files" | "scheduler">();
-  /** When the pause for files began, or was last found too long. */
+  /** When the worker ran out of file descriptors, or last requested a restart because of that. */
   outOfFilesAtMs = 0;
-  /** As the scheduler was told. */
+  /** The pause reason last sent to the scheduler. */
   pauseReason: string | null = null;
   link: Link | null = null;
   lastLink: Link = -1;
   acme = false;
   disconnectedAtMs: number | null = null;
-  /** Why the scheduler is gone, until that is said. */
+  /** Why the scheduler was lost, until that has been logged. */
   untoldLoss: string | null = null;
-  /** When to be gone at the latest. */
+  /** The deadline for leaving. */
   leaveAtMs: number | null = null;
-  /** The scheduler needs none of its values any more: it stays for its running tasks alone. */
+  /** Whether the scheduler no longer needs this worker's values, so that only running tasks delay the exit. */
   mayGo = false;
 
   readonly tasks = new Map<TaskKey, Task>();
@@ -91,15 +91,15 @@ export class WorkerState {
   readonly executions = new ExecutionMap<Execution>();
   readonly slots: SlotState[];
   readonly ready = new TaskHeap();
-  /** Tasks that need more than one plain slot, by what they need. */
+  /** Ready tasks that need resources or several slots, grouped by constraint. */
   readonly constrained = new Map<string, TaskHeap>();
   /** Tasks whose inputs are being read from disk; not in a heap. */
   readonly loading = new Set<Task>();
   readonly available: Map<string, number>;
   readonly erred = new Set<Task>();
-  /** Until when the scheduler believes that this worker is paused; null: it does not. */
+  /** The end of a pretended pause (see only-python.ts), or null if there is none. */
   steppedAsideUntilMs: number | null = null;
-  /** How often tasks came that only Python can run. */
+  /** How many times each Python-only task has been assigned here. */
   readonly pythonRounds = new Map<TaskKey, number>();
 
   readonly peers = new Map<WorkerAddress, Peer>();
@@ -107,49 +107,49 @@ export class WorkerState {
   readonly fetchable = new Set<Peer>();
   readonly fetches = new Map<FetchId, Fetch>();
   incomingBytes = 0;
-  /** Peers that said busy a moment ago. */
+  /** Peers that recently answered "busy". */
   readonly resting = new Set<Peer>();
   readonly missing = new Set<Task>();
-  /** Those of `missing` that the scheduler was not asked about yet. */
+  /** The missing tasks that the scheduler has not been asked about yet. */
   readonly unasked = new Set<Task>();
   refreshAtMs = 0;
   readonly servings = new Map<RequestId, Serving>();
   outgoingBytes = 0;
   readonly gathers = new Map<RequestId, Gather>();
-  /** Answers to `update_data` that wait for the disk, since each makes its peer send more. */
+  /** Replies to `update_data`, delayed while spilling lags because each reply makes the peer send more. */
   readonly receipts = new Map<RequestId, object>();
 
-  /** Values that came while there was no scheduler: a registration on its way may not name them. */
+  /** Values that arrived while disconnected, which a registration in flight may not list. */
   readonly unheard = new Set<Task>();
-  /** Values in memory that no one needs right now, least recently used first. */
+  /** Unpinned values in memory, least recently used first. */
   readonly idle = new Set<Task>();
-  /** Those of `idle` that are in a file too: they leave memory without being written. */
+  /** The idle values that are also on disk, and so can be evicted without a write. */
   readonly idleInFile = new Set<Task>();
   memoryBytes = 0;
-  /** Of all files. */
+  /** The total size of the spill files. */
   diskBytes = 0;
-  /** What the values weigh that are in files alone. */
+  /** The in-memory size of the values that are only on disk. */
   spilledBytes = 0;
   spilling = 0;
   spillingBytes = 0;
-  /** Writes that no message has told of yet. */
+  /** Timings of disk writes that have not been reported yet. */
   writes: Map<string, unknown>[] = [];
-  /** Until when nothing is written; 0: the disk took the last value. */
+  /** When to retry after a failed write. 0 if the last write succeeded. */
   spillBlockedUntilMs = 0;
-  /** Why it took none, for people. */
+  /** The user-facing reason for the last failed write. */
   spillProblem: string | null = null;
   processBytes = 0;
-  /** Of the processes that its tasks have started; only reported. */
+  /** The memory of processes started by tasks. Used only for reporting. */
   childrenBytes = 0;
   /** Null until it is measured. */
   cpuPercent: number | null = null;
-  /** What real memory still has to lose by spilling. */
+  /** How many more bytes must be spilled to bring process memory down to its target. */
   processExcessBytes = 0;
 
   heartbeatIntervalMs = 1_000;
   heartbeatAtMs = Number.POSITIVE_INFINITY;
   heartbeatSentAtMs: number | null = null;
-  /** How many workers the scheduler has had lately, this one included. */
+  /** The scheduler's last reported number of workers, including this one. */
   workersThere = 0;
   nextExecutionId: ExecutionId = 1;
   nextFetchId: FetchId = 1;
@@ -206,16 +206,16 @@ export interface StoryEntry {
 interface Story {
   readonly entries: StoryEntry[];
   readonly size: number;
-  /** Entries written in all. */
+  /** The total number of entries ever written. */
   written: number;
 }
 
-/** An empty ring of this many entries. */
+/** Creates an empty ring buffer of transitions. */
 export const newStory = (size: number): Story => ({ entries: [], size, written: 0 });
 
 /**
- * Writes over the oldest entry once the ring is full. Entries are reused: this runs several times
- * for every task, and objects that live just long enough to be promoted are what costs.
+ * Records a transition, overwriting the oldest if the buffer is full. Entries are reused, because this runs
+ * several times per task and new entries would survive into V8's old generation.
  */
 export function tell(story: Story, task: Pick<Task, "key" | "state">, to: TaskState, why: Why) {
   const old = story.entries[story.written % story.size];
@@ -248,11 +248,11 @@ export interface Core {
   readonly nowMs: number;
   /** Names this step in messages to the scheduler. */
   readonly stimulusId: string;
-  /** What is being handled, for the story. */
+  /** The event being handled, recorded with each transition. */
   cause: string;
 }
 
-/** Sends to the scheduler; without one the message has no meaning and is dropped. */
+/** Queues a message for the scheduler, or drops it if the worker is disconnected. */
 export function send(core: Core, message: WorkerToScheduler): void {
   if (core.state.link !== null) core.out.toScheduler.push(message);
 }
@@ -260,7 +260,7 @@ export function send(core: Core, message: WorkerToScheduler): void {
 export const findTask = (core: Core, wire: WireKey): Task | undefined =>
   core.state.tasks.get(taskKey(wire));
 
-/** The task of a key; made, and `released`, when it is not known. */
+/** Returns the task for a key, creating it in state `released` if necessary. */
 export function obtainTask(core: Core, wire: WireKey): Task {
   const key: TaskKey = taskKey(wire);
   let task = core.state.tasks.get(key);
@@ -272,14 +272,14 @@ export function obtainTask(core: Core, wire: WireKey): Task {
   return task;
 }
 
-/** Tasks that have not started are the scheduler's again, and further ones are refused. */
+/** Whether the worker is returning unstarted tasks and refusing new tasks. */
 export const takesNoWork = ({ state }: Core): boolean =>
   state.closing || state.pausedFor.has("disk");
 
-/** To be computed here, and not handed over yet. */
+/** Whether a task is to be computed here, but has not been passed to an executor. */
 export const isUnstarted = ({ state }: Task): boolean =>
   state === "waiting" || state === "ready" || state === "constrained";
 
-/** Still wanted although nobody asked us to compute it. */
+/** Whether a task's value is needed as a replica, as an input or for a gather. */
 export const isWanted = (task: Task): boolean =>
   task.replica || task.dependents !== null || task.gathers !== null;

@@ -1,6 +1,6 @@
-// The entry of the worker's core: events in, instructions out. Facts are recorded event by event; what
-// looks at many tasks (handing over, fetching, spilling) is decided once at the end.
-// It must not know sockets, files, threads or clocks.
+// The entry point of the worker core, which turns events into instructions without any I/O. Events are
+// applied one by one. Decisions that involve many tasks (executing, fetching, spilling) are made once at
+// the end.
 import {
   type SchedulerToWorker,
   taskKey,
@@ -23,12 +23,12 @@ import { dropComputation, forgetTemplate, keepValue, learnTemplate, move } from 
 import { dataRequested, servingEnded } from "./values.js";
 
 /**
- * Takes one batch of events.
+ * Processes a batch of events.
  *
  * @param state - changed in place
- * @param events - in the order they happened; none: only time has passed
- * @param nowMs - wall clock, milliseconds since the epoch; must not go backwards
- * @param out - appended to; empty it after each step
+ * @param events - in the order in which they happened; empty if only time has passed
+ * @param nowMs - milliseconds since the epoch; must not go backwards
+ * @param out - receives the output; empty it after each step
  */
 export function step(
   state: WorkerState,
@@ -71,7 +71,7 @@ type Handler<Message, More extends unknown[] = []> = (
   ...more: More
 ) => void;
 
-/** For each kind of message, told by its field `Tag`, which function it is for. */
+/** A table of handlers, keyed by the message's `Tag` field. */
 type Handlers<Message, Tag extends keyof Message, More extends unknown[] = []> = {
   readonly [Kind in Message[Tag] & string]?: Handler<Extract<Message, Record<Tag, Kind>>, More>;
 };
@@ -116,8 +116,8 @@ function schedulerMessage(core: Core, message: SchedulerToWorker): void {
 }
 
 /**
- * The scheduler's stream. Left out are P2P shuffles, which are between Python workers, and the end
- * of the stream, which the shell sees. Corresponds to the stream handlers of dask's Worker.
+ * Handlers for the scheduler's stream, as in Dask's Worker. P2P shuffles are omitted because they involve
+ * only Python workers, and the shell handles the end of the stream.
  */
 const onMessage: Handlers<SchedulerToWorker, "op"> = {
   "compute-task": tasks.computeTask,
@@ -135,7 +135,7 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
   close: (core, { reason = "no reason" }) => connection.closeRequested(core, reason),
 };
 
-/** Rpcs of peers and of the scheduler that change something here; the shell answers all others. */
+/** Handlers for the RPCs that change state. The shell answers all others. */
 const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
   get_data: (core, { keys }, requestId) => dataRequested(core, requestId, keys),
   update_data: (core, { data }, requestId) => dataGiven(core, requestId, data),
@@ -174,7 +174,7 @@ function dataGiven(
     giveValue(core, requestId, wire, payload.nbytes);
   }
   core.state.receipts.set(requestId, { status: "OK", nbytes });
-  // The reply may be lost; a copy that the scheduler never hears of would stay for ever.
+  // Also notify the scheduler directly. If the reply were lost, the values would never be freed.
   const keys = [...data.keys()];
   if (keys.length > 0) send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
 }
@@ -184,7 +184,8 @@ function sendReceipts(core: Core): void {
   core.state.receipts.clear();
 }
 
-// A task that runs here brings the value itself; what is merely awaited is settled by this.
+// Stores a scattered value, unless the task is already in memory or running. This supersedes a pending
+// fetch.
 function giveValue(core: Core, requestId: RequestId, wire: WireKey, nbytes: number): void {
   const task = obtainTask(core, wire);
   if (task.state === "memory" || task.execution !== null) return;
@@ -194,7 +195,7 @@ function giveValue(core: Core, requestId: RequestId, wire: WireKey, nbytes: numb
   keepValue(core, task, { source: "request", id: requestId, nbytes });
 }
 
-/** The earliest time at which something falls due although nothing happens; null: nothing will. */
+/** Returns the time of the next timer, or null if there is none. */
 function nextWakeMs(core: Core): number | null {
   const { state, nowMs } = core;
   let wake = Number.POSITIVE_INFINITY;
@@ -220,8 +221,8 @@ function nextWakeMs(core: Core): number | null {
 }
 
 /**
- * How long the scheduler may be left without what this step has for it, milliseconds: each message
- * wakes it, and it can do nothing with what is only for its books. 0: they leave now.
+ * Returns how long this step's messages may be delayed for batching. Each send wakes the scheduler, which
+ * is wasteful for messages that are only bookkeeping.
  */
 function mayWaitMs(core: Core): number {
   const { state, out } = core;
@@ -235,7 +236,7 @@ function mayWaitMs(core: Core): number {
   return ms;
 }
 
-/** The next task of its chain was here already and runs now; it will not take long either. */
+/** Whether the finished task has a dependent that is already running here and is expected to be quick. */
 function isFollowed(core: Core, { key }: Extract<WorkerToScheduler, { op: "task-finished" }>) {
   const dependents = core.state.tasks.get(taskKey(key))?.dependents;
   if (dependents == null) return false;

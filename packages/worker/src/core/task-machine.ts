@@ -1,6 +1,24 @@
-// The states of a task and what follows from each move: what has to be undone on leaving a state,
-// what has to be set up on entering it, and what becomes of the tasks that wait for this one. It
-// decides nothing that looks at many tasks. Corresponds to dask's worker state machine.
+// The worker's task state machine: the allowed transitions, the bookkeeping on leaving and entering each
+// state, and the effects on dependents. Corresponds to Dask's worker state machine.
+//
+// Invariants between steps (validate.ts checks them):
+// - No task stays in `released`, `rescheduled` or `forgotten`. Within the step, `reconsider` sends a
+//   released task on to be computed, fetched or forgotten.
+// - A `waiting` task counts its inputs that are not in `memory`. A `ready` or `constrained` task has them
+//   all.
+// - A task in `fetch`, `flight` or `missing` is needed by a dependent, by a gather or as a replica. It has
+//   a known holder in `fetch`, and none in `missing`.
+// - A `cancelled` or `resumed` task still has an execution or fetch in progress, named by `previous`. A
+//   `resumed` task is wanted again, and `next` says how to get its value if that work does not supply it.
+// - Only a task in `memory` has a value, which may be spilled to disk.
+//
+// Example: the scheduler assigns y = f(x), and worker B holds x.
+// 1. x goes from `released` to `fetch`, and y to `waiting`. At the end of the step, x is requested:
+//   `flight`.
+// 2. B replies. x enters `memory`, so y becomes `ready`, and then `executing` when a slot is free.
+// 3. The scheduler frees y. The function keeps running, so y becomes `cancelled`.
+// 4. If y is assigned again in time, it returns to `executing` and ends in `memory`. Otherwise its result
+//   is discarded, and y goes through `released` to `forgotten`. x stays until the scheduler frees it.
 import { assert, type Serialized, type WireKey, type WorkerAddress } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { log, type ValueSource } from "./outbox.js";
@@ -9,10 +27,9 @@ import { type Gather, type Task, TaskHeap, type TaskState, type Template } from 
 import { enterMemory, leaveMemory, pinInputs, unknownBytes, unpinInputs } from "./values.js";
 
 /**
- * For each state, the states that may follow it. dask's table, with what its recommendations do in
- * two moves written as two moves (through `released`), and with three edges of our own: an execution
- * that was handed over may come back unstarted (executing to ready or constrained), and a run that
- * was aborted is waited for by the task that comes after it (resumed to waiting).
+ * The allowed transitions. This is Dask's table, with indirect transitions written as two moves through
+ * `released`. acme adds two cases: an execution can come back unstarted (`executing` to `ready` or
+ * `constrained`), and a reassigned task waits in `resumed` for its aborted run to end.
  */
 export const transitionTable: Readonly<Record<TaskState, ReadonlySet<TaskState>>> = {
   released: edges("waiting", "fetch", "missing", "memory", "forgotten"),
@@ -56,7 +73,7 @@ export function move(core: Core, task: Task, to: TaskState): void {
   onEnter[to]?.(core, task, from);
 }
 
-/** Decides what becomes of a released task: computed, fetched, asked for, or forgotten. */
+/** Decides whether a released task is computed, fetched, marked as missing, or forgotten. */
 export function reconsider(core: Core, task: Task): void {
   if (task.state !== "released") return;
   if (task.computation !== null) {
@@ -75,7 +92,7 @@ export function reconsider(core: Core, task: Task): void {
   move(core, task, "forgotten");
 }
 
-/** Takes a task out of whatever it waits for or holds, and decides anew. */
+/** Moves a task to `released`, and then chooses its next state. */
 export function release(core: Core, task: Task): void {
   move(core, task, "released");
   reconsider(core, task);
@@ -88,7 +105,7 @@ export function makeReady(core: Core, task: Task): void {
 
 type Reaction = (core: Core, task: Task, other: TaskState) => void;
 
-/** What is undone when a task leaves a state; told where it goes. */
+/** The cleanup on leaving each state. The last argument is the new state. */
 const onLeave: { readonly [State in TaskState]?: Reaction } = {
   waiting: (_core, task) => {
     task.waitingOn = 0;
@@ -114,7 +131,7 @@ const onLeave: { readonly [State in TaskState]?: Reaction } = {
   },
 };
 
-/** What is set up when a task enters a state; told where it comes from. */
+/** The setup on entering each state. The last argument is the old state. */
 const onEnter: { readonly [State in TaskState]?: Reaction } = {
   released: (core, task, from) => {
     if (from === "memory") waitAgain(core, task);
@@ -180,7 +197,7 @@ function enterMemoryAndTell(core: Core, task: Task): void {
   }
 }
 
-// A value went while tasks still need it: they wait for it again.
+// Makes unstarted dependents wait again for a value that has been dropped.
 function waitAgain(core: Core, task: Task): void {
   if (task.dependents === null) return;
   for (const dependent of [...task.dependents]) {
@@ -203,7 +220,7 @@ function enterError(core: Core, task: Task): void {
   if (oldest !== undefined) release(core, oldest);
 }
 
-/** A key that requests wait for has arrived, or will not. */
+/** Updates the gather requests that wait for a key, after it has arrived or failed. */
 export function answerGathers(core: Core, task: Task, arrived: boolean): void {
   const gathers = task.gathers ?? [];
   task.gathers = null;
@@ -221,7 +238,7 @@ export function answerIfDone(core: Core, gather: Gather): void {
   core.out.replies.push({ requestId: gather.requestId, reply });
 }
 
-/** Takes a value into the store; the task must be on its way to memory. */
+/** Stores a value, and moves its task to `memory`. */
 export function keepValue(
   core: Core,
   task: Task,
@@ -233,7 +250,7 @@ export function keepValue(
   move(core, task, "memory");
 }
 
-/** The task is not to be computed any more: unlinks its inputs and releases unwanted ones. */
+/** Removes a task's computation, unlinks its inputs, and stops fetching inputs that are no longer needed. */
 export function dropComputation(core: Core, task: Task): void {
   const { computation, dependencies } = task;
   if (computation === null) return;
@@ -251,7 +268,7 @@ export function dropComputation(core: Core, task: Task): void {
   }
 }
 
-/** Stops looking for a value that nobody here needs any more. Values already here stay. */
+/** Stops fetching a value that is no longer needed. A value that has already arrived is kept. */
 export function dropUnwanted(core: Core, task: Task): void {
   if (isWanted(task)) return;
   if (task.state === "fetch" || task.state === "missing") {
@@ -264,7 +281,7 @@ export function dropUnwanted(core: Core, task: Task): void {
   }
 }
 
-/** A task waits for this one: sees to it that it comes. */
+/** Ensures that a needed value will be obtained, reviving a cancelled fetch or run if there is one. */
 export function wantInput(core: Core, task: Task): void {
   if (task.state === "released") reconsider(core, task);
   else if (task.state === "error") release(core, task);
@@ -276,7 +293,7 @@ export function wantInput(core: Core, task: Task): void {
   }
 }
 
-/** The scheduler teaches a template; one that is about to be forgotten is kept after all. */
+/** Registers a template from the scheduler, or cancels its pending removal. */
 export function learnTemplate(core: Core, id: string, name: string, body: Serialized): void {
   const known = core.state.templates.get(id);
   if (known !== undefined) {
@@ -288,7 +305,7 @@ export function learnTemplate(core: Core, id: string, name: string, body: Serial
   core.out.exec.push({ type: "learn", template: id, name, body });
 }
 
-/** The scheduler will not use it again; tasks that are here still do. */
+/** Removes a template as soon as no task on this worker uses it. */
 export function forgetTemplate(core: Core, id: string): void {
   const template = core.state.templates.get(id);
   if (template === undefined) return;
@@ -340,25 +357,25 @@ export function freeTask(core: Core, task: Task): void {
       giveUp(core, task);
       return;
     default:
-    // It is free, or ends.
+    // The task is already released or cancelled.
   }
 }
 
-/** A task that does not run is not to be computed any more. */
+/** Abandons the computation of a task that is not running. */
 export function giveUp(core: Core, task: Task): void {
   move(core, task, "released");
   dropComputation(core, task);
   reconsider(core, task);
 }
 
-/** Drops a value and tells the scheduler, for whom it was a replica until now. */
+/** Drops a value, and notifies the scheduler that the replica is gone. */
 export function dropValue(core: Core, task: Task): void {
   tellDropped(core, task.wire);
   move(core, task, "released");
   reconsider(core, task);
 }
 
-/** To a scheduler of our own, all keys that are dropped in a row go in one message. */
+/** Reports a dropped key. For an acme scheduler, consecutive keys are combined into one message. */
 function tellDropped(core: Core, key: WireKey): void {
   const last = core.out.toScheduler.at(-1);
   if (core.state.acme && last?.op === "release-worker-data") {
@@ -367,7 +384,7 @@ function tellDropped(core: Core, key: WireKey): void {
   } else send(core, { op: "release-worker-data", key, stimulus_id: core.stimulusId });
 }
 
-/** A peer does not have a key after all. Its state is for the caller to decide anew. */
+/** Removes a peer from a key's holders. The caller must update the task's state. */
 export function removeHolder(core: Core, task: Task, address: WorkerAddress): void {
   if (task.whoHas === null || !task.whoHas.delete(address)) return;
   if (task.whoHas.size === 0) task.whoHas = null;
@@ -416,7 +433,7 @@ function obtainPeer(core: Core, address: WorkerAddress): Peer {
   }));
 }
 
-/** Peers are remembered only while they have something for us. */
+/** Forgets a peer that has no wanted keys, no fetch in progress and no back-off. */
 export function dropIdlePeer(core: Core, peer: Peer): void {
   if (peer.tasks.size > 0) return;
   core.state.fetchable.delete(peer);

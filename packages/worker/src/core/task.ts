@@ -1,11 +1,11 @@
-// One task as a worker knows it (something to compute, something to fetch, or a value it holds),
-// and the heap of those that wait for their turn. Fields are correlated; only the task machine and
-// the files above it write them. Corresponds to TaskState of dask's worker state machine.
+// The worker's record of a task that it computes, fetches or stores, and the priority heap of ready tasks.
+// The fields depend on each other (see task-machine.ts), so only the core may write them. Corresponds to
+// TaskState in Dask's worker state machine.
 import { assert, type TaskKey, type WireKey, type WorkerAddress } from "@acme/protocol";
 import type { ExecutionId, FetchId, OkOutcome, RequestId, SlotNumber } from "./events.js";
 import type { ExecutorKind, RunSpec } from "./outbox.js";
 
-/** dask's states. */
+/** The task states, as in Dask. */
 export type TaskState =
   | "released"
   | "waiting"
@@ -30,39 +30,39 @@ type ValuePlace = "memory" | "spilling" | "disk" | "loading";
 export interface Template {
   readonly id: string;
   readonly name: string;
-  /** Tasks here that still need it. */
+  /** The number of tasks on this worker that use the template. */
   tasks: number;
-  /** The scheduler forgot it; the executors forget it with the last task. */
+  /** Whether the scheduler has dropped the template. It is removed when its last task ends. */
   forgotten: boolean;
-  /** Moving average, milliseconds; null: none ended yet. */
+  /** The moving average of task durations, or null until a task has finished. */
   durationMs: number | null;
-  /** Of the latest result. */
+  /** The size of the latest result. */
   resultBytes: number;
 }
 
-/** One hand-over of a task to an executor. */
+/** One assignment of a task to an executor. */
 export interface Execution {
   readonly executionId: ExecutionId;
   readonly task: Task;
   readonly slot: SlotNumber;
   /** Further slots that the task occupies. */
   readonly alsoSlots: readonly SlotNumber[];
-  /** Its resources are given back when it ends, and its template learns how long it took. */
+  /** Kept to release the resources and update the template's duration when the execution ends. */
   readonly computation: Computation;
-  /** Null: unknown, so the slot takes nothing behind it. */
+  /** Null if unknown, in which case nothing is queued behind this execution. */
   readonly expectedMs: number | null;
-  /** When it came to the head of its slot. */
+  /** When the execution reached the front of its slot's queue. */
   startedMs: number;
-  /** A `cancel` is out: however it ends, its result is not used. */
+  /** Whether `cancel` was sent. If so, any result is discarded. */
   aborted: boolean;
   /**
-   * `asked`: a `retract` is out. `claimed`: it came too late, so the execution has started, though the end
-   * of those before it may be untold.
+   * `asked` means that `retract` was sent. `claimed` means that the execution had already started, even if
+   * the executions before it have not been reported as ended.
    */
   retraction: "asked" | "claimed" | null;
   /** Steal requests to answer once it is known whether the execution started. */
   steals: string[] | null;
-  /** No longer in its slot. */
+  /** Whether the execution has left its slot. */
   seceded: boolean;
 }
 
@@ -77,23 +77,23 @@ export interface Computation {
   isolate: boolean;
   slots: number;
   resources: ReadonlyMap<string, number> | null;
-  /** Tasks with the same key need the same resources and slots; null: one slot, nothing else. */
+  /** A key for the required resources and slots. Null if the task needs only one slot. */
   constraint: string | null;
-  /** Only Python can run it: so long it is kept for others to steal. */
+  /** For a Python-only task, the time until which it is held for another worker to steal. */
   heldUntilMs?: number;
 }
 
-/** A `get_data` under way. */
+/** A peer's `get_data` request that is being served. */
 export interface Serving {
   readonly requestId: RequestId;
   readonly tasks: Set<Task>;
-  /** Of what was asked for and is here. */
+  /** The total size of the requested values that this worker holds. */
   readonly nbytes: number;
-  /** Keys on their way from disk. */
+  /** The number of values still being read from disk. */
   waiting: number;
 }
 
-/** A `gather` rpc: what has not arrived yet, and what never will. */
+/** A `gather` request, with its outstanding and failed keys. */
 export interface Gather {
   readonly requestId: RequestId;
   readonly awaited: Set<Task>;
@@ -113,44 +113,44 @@ export class Task {
   readonly wire: WireKey;
   state: TaskState = "released";
   runId = -1;
-  /** The scheduler's numbers, smaller first; then the order of arrival. */
+  /** The scheduler's priority; lower values run first. `sequence` breaks ties by arrival. */
   priority: readonly number[] = noPriority;
   sequence = 0;
   computation: Computation | null = null;
   dependencies: readonly Task[] = noTasks;
-  /** Tasks to be computed here that need this one; null: none. */
+  /** The tasks on this worker that need this value, or null if there are none. */
   dependents: Set<Task> | null = null;
-  /** While `waiting`: dependencies that are not in memory. */
+  /** In state `waiting`, the number of dependencies that are not in memory. */
   waitingOn = 0;
-  /** Position in the heap it is in; -1: in none. */
+  /** The index in the task's heap, or -1 if it is not in a heap. */
   heapIndex = -1;
-  /** Its dependencies are pinned, because it runs or is about to. */
+  /** Whether the task has pinned its inputs, because it is running or about to run. */
   pinsInputs = false;
-  /** Inputs still on their way from disk. */
+  /** The number of inputs still being read from disk. */
   loading = 0;
   execution: Execution | null = null;
   fetch: Fetch | null = null;
-  /** What a cancelled or resumed task really does, and what a resumed one is to do next. */
+  /** The work still in progress for a cancelled or resumed task. `next` is where a resumed task goes afterwards. */
   previous: "executing" | "long-running" | "flight" | null = null;
   next: "fetch" | "waiting" | null = null;
-  /** Wanted by the scheduler as a replica. */
+  /** Whether the scheduler has requested a replica. */
   replica = false;
   gathers: Set<Gather> | null = null;
   whoHas: Set<WorkerAddress> | null = null;
-  /** -1: not known. */
+  /** The value's size, or -1 if unknown. */
   nbytes = -1;
   /** Where the value is, while in `memory`. */
   place: ValuePlace | null = null;
-  /** Runs and requests that need the value in memory: it is not spilled meanwhile. */
+  /** The number of runs and requests that are using the value. A pinned value is not spilled. */
   pins = 0;
-  /** A file holds the value, also while it is in memory again: values never change. */
+  /** Whether a spill file exists. It stays valid after loading, because values are immutable. */
   inFile = false;
   diskBytes = 0;
-  /** Who goes on once the value is in memory again. */
+  /** The tasks and requests waiting for the value to be back in memory. */
   waiters: Set<Task | Serving> | null = null;
-  /** Transfers and reads that it waited for, as its end is to tell. */
+  /** Timings of the transfers and disk reads that the task waited for, reported when it ends. */
   waits: Map<string, unknown>[] | null = null;
-  /** What it is reported with, also when it is asked for again. */
+  /** The details for `task-finished`, kept in case the task is requested again. */
   finished: Omit<OkOutcome, "type" | "nbytes" | "inline"> | null = null;
 
   constructor(key: TaskKey, wire: WireKey) {
@@ -159,7 +159,7 @@ export class Task {
   }
 }
 
-/** Negative: `a` goes first. Numbers of the scheduler, then the order of arrival. */
+/** Orders tasks by the scheduler's priority, then by arrival. Negative if `a` runs first. */
 export function comparePriority(a: Task, b: Task): number {
   const left = a.priority;
   const right = b.priority;
@@ -178,7 +178,7 @@ export class TaskHeap {
     return this.#items.length;
   }
 
-  /** The task that goes first. */
+  /** Returns the highest-priority task. */
   peek(): Task | undefined {
     return this.#items[0];
   }
@@ -200,7 +200,7 @@ export class TaskHeap {
     else this.#down(at, last);
   }
 
-  /** In no particular order. */
+  /** Iterates in no particular order. */
   values(): IterableIterator<Task> {
     return this.#items.values();
   }

@@ -19,9 +19,9 @@ const computed: ReadonlySet<TaskState> = new Set([
 ]);
 
 /**
- * Checks a state between two steps.
+ * Checks the state between two steps.
  *
- * @throws ProgramError naming the first promise found broken
+ * @throws ProgramError naming the first violated invariant
  */
 export function validate(state: WorkerState): void {
   const templateTasks = new Map<string, number>();
@@ -213,7 +213,7 @@ function validatePeers(state: WorkerState): void {
   }
 }
 
-/** @throws ProgramError naming the first promise found broken */
+/** @throws ProgramError naming the first violated invariant */
 function validateValues(state: WorkerState): void {
   const pins = new Map<Task, number>();
   const addPin = (task: Task): void => {

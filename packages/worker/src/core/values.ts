@@ -1,12 +1,11 @@
-// The books of the values held here: where each one is, who needs it in memory, what they weigh,
-// which was used least recently, and which peers are being sent some. The bytes themselves are in
-// the store. Corresponds to dask's SpillBuffer and its bookkeeping.
+// Tracks stored values: their location, size, pins and recent use, and the `get_data` requests being
+// served. The bytes themselves are in the store. Corresponds to the bookkeeping of Dask's SpillBuffer.
 import { assert, type TaskKey, type WireKey } from "@acme/protocol";
 import type { RequestId } from "./events.js";
 import { type Core, findTask } from "./state.js";
 import type { Serving, Task } from "./task.js";
 
-/** What is assumed of a value whose size nobody told. */
+/** The size assumed for a value of unknown size. */
 export const unknownBytes = 1_024;
 
 export function enterMemory(core: Core, task: Task): void {
@@ -29,11 +28,11 @@ export function leaveMemory(core: Core, task: Task): void {
   const waiters = task.waiters;
   task.waiters = null;
   if (waiters === null) return;
-  // Tasks among them go back to `waiting` by themselves.
+  // Only requests need handling here. The task machine moves waiting tasks back to `waiting`.
   for (const waiter of waiters) if ("requestId" in waiter) serveWithout(core, waiter, task);
 }
 
-// There is room on the disk again, so a full one is soon tried.
+// Accounts for a deleted spill file. This frees disk space, so a blocked spill is retried sooner.
 function dropFile(core: Core, task: Task): void {
   if (!task.inFile) return;
   const { state } = core;
@@ -44,7 +43,7 @@ function dropFile(core: Core, task: Task): void {
   state.spillBlockedUntilMs = Math.min(state.spillBlockedUntilMs, soonMs);
 }
 
-/** A spill is over, whatever came of it. */
+/** Updates the counters after a spill has succeeded, failed or been abandoned. */
 export function endSpilling(core: Core, task: Task): void {
   core.state.spilling -= 1;
   core.state.spillingBytes -= task.nbytes;
@@ -61,7 +60,7 @@ function unpin(core: Core, task: Task): void {
   markIdle(core, task);
 }
 
-// Adding anew makes it the most recently used.
+// Adds an unpinned value to the idle set, as the most recently used.
 function markIdle(core: Core, task: Task): void {
   if (task.pins > 0 || task.place !== "memory") return;
   core.state.idle.add(task);
@@ -73,13 +72,13 @@ export function dropIdle(core: Core, task: Task): void {
   core.state.idleInFile.delete(task);
 }
 
-/** A value is in memory again, or was never away: it may be spilled if nobody needs it. */
+/** Marks a value as in memory after a load or a failed spill. */
 export function placeInMemory(core: Core, task: Task): void {
   task.place = "memory";
   markIdle(core, task);
 }
 
-/** Keeps the inputs of a task in memory until {@link unpinInputs}; twice is once. */
+/** Keeps a task's inputs in memory until {@link unpinInputs}. Idempotent. */
 export function pinInputs(core: Core, task: Task): void {
   if (task.pinsInputs) return;
   task.pinsInputs = true;
@@ -92,7 +91,7 @@ export function unpinInputs(core: Core, task: Task): void {
   for (const input of task.dependencies) unpin(core, input);
 }
 
-/** Asks for a value that is not usable in memory; true if there is something to wait for. */
+/** Registers a waiter for a value that is not in memory, and starts loading it. Returns false if it is available. */
 export function awaitValue(core: Core, task: Task, waiter: Task | Serving): boolean {
   if (task.place === "memory") return false;
   task.waiters ??= new Set();
@@ -101,7 +100,7 @@ export function awaitValue(core: Core, task: Task, waiter: Task | Serving): bool
   return true;
 }
 
-/** It counts as in memory at once, so that others make room while it is read. */
+/** Starts reading a spilled value. Its size counts at once, so that other values are spilled to make room. */
 export function startLoading(core: Core, task: Task): void {
   task.place = "loading";
   core.state.spilledBytes -= task.nbytes;
@@ -135,20 +134,20 @@ export function dataRequested(core: Core, requestId: RequestId, keys: readonly W
   serveIfLoaded(core, serving);
 }
 
-// One request is always served, however large it is.
+// Whether a request would exceed the outgoing limit. A single request is always allowed, however large.
 function isTooMuch({ state }: Core, nbytes: number): boolean {
   const limit = state.options.memoryLimitBytes;
   if (limit === null || state.servings.size === 0) return false;
   return state.outgoingBytes + nbytes > limit * state.limits.outgoingFraction;
 }
 
-/** A value that a request waits for is in memory. */
+/** Records that one of a request's values has been loaded. */
 export function serveWith(core: Core, serving: Serving): void {
   serving.waiting -= 1;
   serveIfLoaded(core, serving);
 }
 
-/** A value that a request waits for is lost: it is answered without. */
+/** Removes a lost value from a request, which is then answered without it. */
 function serveWithout(core: Core, serving: Serving, task: Task): void {
   serving.tasks.delete(task);
   unpin(core, task);
@@ -163,7 +162,7 @@ function serveIfLoaded(core: Core, serving: Serving): void {
   core.state.transfers.outgoing += 1;
 }
 
-/** The peer has it, or is gone. */
+/** Unpins a request's values after the peer has received them or disconnected. */
 export function servingEnded(core: Core, requestId: RequestId): void {
   const serving = core.state.servings.get(requestId);
   if (serving === undefined) return;

@@ -1,24 +1,24 @@
-// All reads of a worker's state: for heartbeats, rpcs that only look, and people. Changes nothing.
-// Corresponds to get_metrics and get_story of dask's worker.py.
+// Read-only queries of a worker's state, for heartbeats, RPCs and debugging. Corresponds to get_metrics and
+// get_story in Dask's worker.py.
 import { type SchedulerRequest, type TaskKey, type WireKey, workerAddress } from "@acme/protocol";
 import { isHead } from "./slots.js";
 import { type StoryEntry, storyOf, type WorkerState } from "./state.js";
 
 type Heartbeat = Extract<SchedulerRequest, { op: "heartbeat_worker" }>;
 
-/** What a worker brings along when it registers; empty at first. */
+/** The state that a worker reports when it registers. Empty on the first registration. */
 export interface RegistrationView {
   /** Bytes per key held, in memory or on disk. */
   held: Map<WireKey, number>;
-  /** Run id per key that runs. */
+  /** The run id of each running task. */
   running: Map<WireKey, number>;
-  /** A run can be asked for under its run id, as it is. */
+  /** Declares that the scheduler may reassign a running task under its existing run id. */
   resumes: true;
-  /** How many there were at the last scheduler. */
+  /** The number of workers at the previous scheduler. */
   workers: number;
 }
 
-/** What to register with. */
+/** Returns the state to report when registering. */
 export function registration(state: WorkerState): RegistrationView {
   const held = new Map<WireKey, number>();
   const running = new Map<WireKey, number>();
@@ -38,7 +38,7 @@ export function heldKeys(state: WorkerState): WireKey[] {
   return keys;
 }
 
-/** What happened lately to these keys, or to all; oldest first. */
+/** Returns the recent transitions of the given keys, or of all keys, oldest first. */
 export const story = (state: WorkerState, keys?: ReadonlySet<TaskKey>): StoryEntry[] =>
   storyOf(state.story, keys);
 
@@ -66,12 +66,12 @@ export function metrics(state: WorkerState): Map<string, unknown> {
     bandwidth: mapOf({ total: 100_000_000, workers: mapOf({}), types: mapOf({}) }),
     digests_total_since_heartbeat: mapOf({}),
     memory: state.processBytes,
-    // Apart, since schedulers move results between workers by `memory`.
+    // Reported separately, because schedulers use `memory` to rebalance results.
     ...(state.childrenBytes === 0 ? {} : { children_memory: state.childrenBytes }),
     ...(state.cpuPercent === null ? {} : { cpu: state.cpuPercent }),
     managed_bytes: state.memoryBytes,
     spilled_bytes: mapOf({ memory: state.spilledBytes, disk: state.diskBytes }),
-    // Kept counters only: a heartbeat must not count tasks.
+    // Use only existing counters, because a heartbeat must not iterate over all tasks.
     task_counts: mapOf({
       ready: state.ready.size,
       constrained,
@@ -94,7 +94,7 @@ export function metrics(state: WorkerState): Map<string, unknown> {
 
 const mapOf = (fields: object): Map<string, unknown> => new Map(Object.entries(fields));
 
-/** The heartbeat as it is sent. */
+/** Builds the heartbeat message. */
 export function heartbeat(state: WorkerState, nowMs: number): Heartbeat {
   const message: Heartbeat = {
     op: "heartbeat_worker",

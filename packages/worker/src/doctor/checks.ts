@@ -1,5 +1,5 @@
-// What a doctor looks at, one line for each thing, with what to do where it is not well: this
-// machine, and the way from it to a scheduler. Changes nothing here or there.
+// The checks of `acme-worker doctor`, for this machine and its connection to a scheduler. Each yields a
+// one-line finding, with advice if there is a problem.
 
 import { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
@@ -20,10 +20,10 @@ import { claimWorkFolder, WorkFolderError } from "../shell/machine.js";
 
 export interface Finding {
   readonly about: string;
-  /** `fail`: workers will not run here. `warn`: they may, but not as they should. */
+  /** `fail` means that workers cannot run here, and `warn` that they may run poorly. */
   readonly verdict: "ok" | "warn" | "fail";
   readonly text: string;
-  /** What to do next; empty when all is well. */
+  /** How to fix the problem. Empty if there is none. */
   readonly advice: string;
 }
 
@@ -42,7 +42,7 @@ export function findingText({ about, verdict, text, advice }: Finding): string {
 
 const aboutWidth = 14;
 
-/** What all came to, in one line. */
+/** Summarises the findings in one line. */
 export function summaryText(findings: readonly Finding[]): string {
   const count = (verdict: Finding["verdict"]) =>
     findings.filter((finding) => finding.verdict === verdict).length;
@@ -52,7 +52,7 @@ export function summaryText(findings: readonly Finding[]): string {
   return "Workers can run here.\n";
 }
 
-/** What node's own report says, as far as it is of use here. */
+/** The fields of Node's diagnostic report that the checks use. */
 interface Report {
   readonly header?: { readonly glibcVersionRuntime?: string };
   readonly userLimits?: { readonly open_files?: { readonly soft?: number | string } };
@@ -81,7 +81,7 @@ export function nodeFinding(version: string, path: string): Finding {
   return warn("node", text, `it works; node ${doctorLimits.nodeWished} or newer is faster`);
 }
 
-/** A job starts these by their paths: on a node they must be where they were at submission. */
+/** Checks the worker's entry scripts. Jobs start them by path, so compute nodes must see them at the same path. */
 function entryFinding(): Finding {
   const require = createRequire(import.meta.url);
   try {
@@ -96,7 +96,7 @@ function entryFinding(): Finding {
   }
 }
 
-/** @param version - undefined with another C library than glibc */
+/** @param version - undefined if the C library is not glibc */
 export function libraryFinding(version: string | undefined): Finding {
   if (version === undefined) {
     const text = process.platform === "linux" ? "no glibc" : `none on ${process.platform}`;
@@ -108,7 +108,7 @@ export function libraryFinding(version: string | undefined): Finding {
   return fail("glibc", version, advice);
 }
 
-/** Node has raised the limit to the hard one by now, and so will workers. */
+/** Checks the open file limit. Node has already raised it to the hard limit, as it does in workers. */
 export function openFilesFinding(limit: number | string | undefined): Finding {
   const about = "open files";
   if (limit === undefined) return warn(about, "unknown", "see `ulimit -n`: 4096 is plenty");
@@ -145,7 +145,7 @@ async function spaceFinding(folder: string): Promise<Finding> {
 }
 
 const tmpfs = 0x01021994;
-/** Kinds of file systems that several machines see, by the number in their superblock. */
+/** Shared file systems by their magic number. */
 const shared = new Map([
   [0x6969, "NFS"],
   [0x0bd00bd0, "Lustre"],
@@ -167,7 +167,7 @@ const local = new Map([
 const kindOf = (type: number): string =>
   shared.get(type) ?? local.get(type) ?? `file system 0x${type.toString(16)}`;
 
-/** Which batch job this is, if it is one. */
+/** Identifies the current batch job. Returns null outside a job. */
 export function batchFinding(env: Readonly<Record<string, string | undefined>>): Finding | null {
   const job = env.SLURM_JOB_ID ?? env.PBS_JOBID ?? env.JOB_ID;
   if (job === undefined) return null;
@@ -176,7 +176,7 @@ export function batchFinding(env: Readonly<Record<string, string | undefined>>):
   return ok("batch job", `${job} on ${node}`);
 }
 
-/** Everything on the way, in order; what cannot be looked at after a failure is left out. */
+/** Checks each step of connecting to the scheduler, skipping checks that depend on a failed step. */
 export async function checkWay({ address, security }: FoundScheduler): Promise<Finding[]> {
   const { host } = parseAddress(address);
   const name = await nameFinding("scheduler", host);
@@ -191,7 +191,7 @@ export async function checkWay({ address, security }: FoundScheduler): Promise<F
   return findings;
 }
 
-/** Whether a name can be looked up, and to what. */
+/** Checks that a host name resolves. */
 async function nameFinding(about: string, host: string): Promise<Finding> {
   if (isIP(host) !== 0) return ok(about, `${host}, an IP address, so no DNS is needed`);
   try {
@@ -215,7 +215,7 @@ async function ownNameFinding(): Promise<Finding> {
   }
 }
 
-/** The address that other workers are told, as `--host auto` finds it. */
+/** Checks the address that `--host auto` would advertise to other workers. */
 async function addressFinding(host: string): Promise<Finding> {
   const about = "own address";
   try {
@@ -243,7 +243,7 @@ const allAddresses = (): string =>
     .map(({ name, address }) => `${name} ${address}`)
     .join(", ") || "none but the loopback";
 
-/** @returns null: no certificate, since connections are not encrypted */
+/** Checks the certificate's validity period. Returns null for an unencrypted cluster. */
 export function certificateFinding(pem: string | undefined, nowMs: number): Finding | null {
   if (pem === undefined) return null;
   const about = "certificate";
@@ -275,7 +275,7 @@ async function reachFinding(address: string, security: Security | undefined): Pr
   }
 }
 
-/** By what the system said; certificates explain themselves. */
+/** Returns advice for a network error. Certificate errors carry their own explanation. */
 function adviceFor(error: Error): string {
   const text = `${error.message} ${String(error.cause)}`;
   if (/ECONNREFUSED/.test(text)) {
@@ -290,7 +290,7 @@ function adviceFor(error: Error): string {
   return "see what the scheduler's log says";
 }
 
-/** Only a scheduler that can be reached tells its version and its time. */
+/** Compares versions and clocks with a reachable scheduler. */
 async function peerFindings(address: string, security: Security | undefined): Promise<Finding[]> {
   const pool = new RpcPool({ security });
   try {
@@ -302,7 +302,7 @@ async function peerFindings(address: string, security: Security | undefined): Pr
     const findings = [versionFinding(String(packages?.get("acme") ?? "not acme"))];
     const theirS = versions.get("time");
     if (typeof theirS !== "number") return findings;
-    // Theirs is from some moment in between.
+    // Compare the scheduler's time with the midpoint of the request.
     return [...findings, clockFinding(theirS * 1000 - (askedMs + answeredMs) / 2)];
   } catch (error) {
     if (!isAcmeError(error)) throw error;
@@ -331,7 +331,7 @@ export function clockFinding(skewMs: number): Finding {
   return Math.abs(skewMs) >= doctorLimits.skewMs ? warn("clock", text, advice) : ok("clock", text);
 }
 
-/** Where credentials come from must be one place for all machines. */
+/** Reports the file system of the credentials folder, which all machines must share. */
 export async function folderFinding(folder: string): Promise<Finding> {
   const { type } = await statfs(folder);
   const text = `${folder} is visible here (${kindOf(type)})`;

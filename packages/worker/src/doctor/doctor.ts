@@ -28,8 +28,10 @@ interface DoctorFlags {
 }
 
 /**
- * @param words - of the command line after `doctor`
- * @returns the exit code: 1 if workers will not run here
+ * Runs the checks and prints the findings.
+ *
+ * @param words - the command line arguments after `doctor`
+ * @returns the exit code, which is 1 if workers cannot run here
  */
 export async function doctor(words: readonly string[]): Promise<number> {
   const program = doctorCommand().parse([...words], { from: "user" });
@@ -88,7 +90,7 @@ async function checkScheduler(
   }
 }
 
-/** The folders through which machines tell each other where the scheduler is. */
+/** Checks that the folder with the scheduler's contact file is visible. */
 async function sharedFindings(
   schedulerFile: string | undefined,
   cluster: string | undefined,
@@ -100,7 +102,7 @@ async function sharedFindings(
   return [fail("shared folder", `${folder} is not visible on this machine`, advice)];
 }
 
-/** What is wrong with a cluster's directory is told when its scheduler is looked for. */
+/** Returns the cluster's directory, or null on errors, which the scheduler lookup reports later. */
 function folderOf(cluster: string | undefined): string | null {
   if (cluster === undefined) return null;
   if (cluster.includes("/")) return resolve(cluster);

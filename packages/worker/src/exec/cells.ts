@@ -1,7 +1,7 @@
-// What the control thread and one executor thread share besides batches: the data it starts with,
-// two signals, and memory that both see. There each execution has a cell with its state and, when it is
-// small, its result. So an execution is given back or claimed exactly once, a finished result is never
-// behind a long task, and a death tells which execution was running.
+// The startup data, signals and shared memory between the control thread and an executor thread. Each
+// execution has a cell with its state and, if small, its result. As a result, an execution is either
+// claimed or retracted but never both, results can be read while a long task blocks the thread, and a crash
+// can be attributed to the running execution.
 import { assert } from "@acme/protocol";
 import type { ExecLimits } from "../limits.js";
 import { type Result, valueForms } from "./messages.js";
@@ -14,12 +14,12 @@ export interface ThreadData {
   readonly memoryLimitBytes: number | undefined;
 }
 
-/** Something ended in a cell. */
+/** The message that signals finished results in the cells. */
 export const bell = 0;
-/** To the thread: collect garbage. From it: that is done. */
+/** Asks the thread to collect garbage. The thread sends it back when done. */
 export const collect = 1;
 
-/** The states of a cell. `handed` is left by a compare-and-swap of either side. */
+/** The states of a cell. Either side must use compare-and-swap to leave `handed`. */
 export const cellState = Object.freeze({
   free: 0,
   /** Given to the executor, not started. */
@@ -31,13 +31,13 @@ export const cellState = Object.freeze({
   endedHere: 4,
   /** The result was posted as a report. */
   endedPosted: 5,
-  /** Taken back; the executor frees the cell when it comes by. */
+  /** Retracted. The executor frees the cell when it reaches it in its queue. */
   retracted: 6,
 });
 
 const headBytes = 64;
 const wordBytes = 4;
-/** A cell: state, frame bytes, typename characters, call (words); start, stop (doubles); typename. */
+/** Field offsets in a cell, in 32-bit words up to `call`, in doubles for the times, and in bytes for `name`. */
 const at = Object.freeze({
   frameBytes: 1,
   nameLength: 2,
@@ -49,7 +49,7 @@ const at = Object.freeze({
 const nameMax = 32;
 const frameAt = 64;
 
-/** The cells of one executor thread; both sides build one on the same memory. */
+/** The cells of one executor thread. Each side has its own instance over the same memory. */
 export class Cells {
   readonly memory: SharedArrayBuffer;
   readonly count: number;
@@ -74,12 +74,12 @@ export class Cells {
     return new Cells(new SharedArrayBuffer(headBytes + count * cellBytes), cellBytes);
   }
 
-  /** Executor: true if the control thread does not know yet that something ended. */
+  /** Called by the executor to flag new results. Returns true if the control thread must be notified. */
   ring(): boolean {
     return Atomics.exchange(this.#words, 0, 1) === 0;
   }
 
-  /** Control thread, before it looks: what ends from now on rings again. */
+  /** Called by the control thread before reading the cells, so that later results notify it again. */
   answer(): void {
     Atomics.store(this.#words, 0, 0);
   }
@@ -92,12 +92,12 @@ export class Cells {
     Atomics.store(this.#words, this.#word(cell), state);
   }
 
-  /** Changes the state if it is the expected one; false: the other side was first. */
+  /** Atomically changes the state. Returns false if the other side changed it first. */
   swap(cell: number, expected: number, state: number): boolean {
     return Atomics.compareExchange(this.#words, this.#word(cell), expected, state) === expected;
   }
 
-  /** The call of a map that a run is at, which can be read while it blocks its thread; -1: none. */
+  /** Returns the index of the running map call, or -1. This works even while the call blocks its thread. */
   call(cell: number): number {
     return Atomics.load(this.#words, this.#word(cell) + at.call);
   }
@@ -106,7 +106,7 @@ export class Cells {
     Atomics.store(this.#words, this.#word(cell) + at.call, index);
   }
 
-  /** Executor: puts a result into the cell; false: it does not fit, post it. */
+  /** Called by the executor to store a result. Returns false if it does not fit and must be posted instead. */
   put(cell: number, { typename, startMs, stopMs, form, frames }: Result): boolean {
     const frame = frames[0];
     if (form !== valueForms.acme || frame === undefined || frames.length > 1) return false;
@@ -126,7 +126,7 @@ export class Cells {
     return true;
   }
 
-  /** Control thread: the result of a cell that `endedHere`, in memory of its own. */
+  /** Called by the control thread to copy the result out of a cell in state `endedHere`. */
   take(cell: number): Result {
     const start = this.#start(cell);
     const word = this.#word(cell);

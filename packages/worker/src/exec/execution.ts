@@ -1,5 +1,5 @@
-// One execution of a task on its way through the executors, and how it ended, in the words of the worker
-// core. It must not know which executor had it, only what that said.
+// The executors' record of an execution, and the conversion of executor reports and crashes to outcomes for
+// the core.
 import { AcmeError, type Death, encodePlainError, keySplit, Serialized } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, SlotNumber } from "../core/events.js";
 import type { ExecuteInstruction } from "../core/outbox.js";
@@ -17,24 +17,24 @@ export interface KnownTemplate {
 /** An instruction of the core, with what an executor needs for it. */
 export interface Execution {
   readonly instruction: ExecuteInstruction;
-  /** The devices that no other execution has, if it has asked for some. */
+  /** The GPUs reserved for this execution, if it requested any. */
   readonly gpus?: readonly string[] | undefined;
-  /** Null: what to call stands in `frames`, as a Python client described it. */
+  /** Null for a Python client's task, whose function is described in `frames`. */
   readonly template: KnownTemplate | null;
   /** The arguments of the call, then its large buffers; or the header and frames of a run spec. */
   readonly frames: readonly Uint8Array[];
-  /** Read when the instruction came, so that the store may do as it likes afterwards. */
+  /** The input values, read when the instruction arrived, so that the store can drop or spill them afterwards. */
   readonly inputs: readonly StoredValue[];
-  /** Its cell in the executor that has it; -1: none. */
+  /** The execution's cell in its executor, or -1 if it has none. */
   cell: number;
   cancelled: boolean;
 }
 
 /** How an executor ended. */
 export interface ExecutorExit {
-  /** `the thread`, `the process 4711`. */
+  /** The executor's name in messages, such as `the thread` or `the process 4711`. */
   readonly who: string;
-  /** What happened: `was killed by SIGSEGV`. */
+  /** What happened, such as `was killed by SIGSEGV`. */
   readonly what: string;
   /** What the user can do about it. */
   readonly advice: string;
@@ -126,7 +126,7 @@ export function errorOutcome(report: ErrorReport): FailedOutcome {
   };
 }
 
-/** An error that did not come from user code. */
+/** Returns the outcome for an error that did not come from user code. */
 export function failedOutcome(type: FailedOutcome["type"], error: Error): FailedOutcome {
   const nowMs = Date.now();
   return {
@@ -141,10 +141,7 @@ export function failedOutcome(type: FailedOutcome["type"], error: Error): Failed
   };
 }
 
-/**
- * The same for a Python client, which reads its own kind of errors alone. The package that knows
- * how is loaded when the first one is needed.
- */
+/** Like {@link failedOutcome}, but encodes the error for a Python client. Loads `@acme/python` on first use. */
 export async function failedForPython(
   type: FailedOutcome["type"],
   error: Error,

@@ -1,6 +1,6 @@
-// One executor, a thread or a child process, and the runs it has: hands them over in batches, takes
-// results out of cells and reports, takes runs back, and says what became of each when it ends. It
-// must not know which runs come next, nor what replaces it: that is the slot's.
+// The base class of thread and process executors. It sends executions in batches, collects results from
+// cells and reports, retracts executions, and reports their outcomes if the executor dies. The slot decides
+// what to run and when to replace the executor.
 
 import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
@@ -45,51 +45,51 @@ export type ExecEvent = Extract<
   { type: "executed" | "claimed" | "seceded" | "executor-ready" | "executor-lost" }
 >;
 
-/** What all slots and executors of a worker share. */
+/** The settings and callbacks shared by all slots and executors of a worker. */
 export interface ExecContext {
   readonly limits: ExecLimits;
   readonly memoryLimitBytes: number | undefined;
-  /** The share of one slot in the memory of the worker. */
+  /** The worker's memory per slot. */
   readonly slotBytes: number;
   readonly workerAddress: string;
   readonly logger: Logger | undefined;
   cluster(): ClusterContact;
   signal(): JobSignal | null;
-  /** A cancelled task keeps its executor for this long. */
+  /** Reports that an executor needs up to `ms` to clean up. */
   cleansUp(ms: number): void;
-  /** Resolves when no executor keeps a process any more. */
+  /** Stops the processes that executors keep between tasks, and resolves when they have exited. */
   endKeptProcesses(): Promise<unknown>;
   emit(event: ExecEvent): void;
-  /** Ends a run: its event, and for `ok` the value that waits for the store. */
+  /** Emits an execution's outcome, and holds its value until the store takes it. */
   end(execution: Execution, outcome: Outcome, value?: StoredValue): void;
-  /** Ends a run by an error that is not user code's. */
+  /** Fails an execution with an error that did not come from user code. */
   fail(execution: Execution, type: FailedOutcome["type"], error: Error): void;
   output(chunk: Uint8Array, slot: SlotNumber): void;
   stuck(slot: SlotNumber, executionId: ExecutionId | undefined, message: string): void;
 }
 
-/** What a slot is told about its executors. */
+/** The callbacks through which an executor notifies its slot. */
 export interface ExecutorOwner {
   readonly number: SlotNumber;
   onReady(executor: Executor): void;
-  /** A run ended: there may be room for the next. */
+  /** An execution has ended, so there may be room for another. */
   onEnded(executor: Executor): void;
   onSeceded(executor: Executor, execution: Execution): void;
-  /** It must be replaced. Nothing runs in it. */
+  /** The executor is idle but unusable, and must be replaced. */
   onSpoilt(executor: Executor): void;
-  /** It is about to end, or has ended, and the fate of its runs is still to be told. */
+  /** The executor is exiting or has exited. The outcomes of its executions follow. */
   onDoomed(executor: Executor): void;
-  /** All its runs have ended. */
+  /** The executor has exited, and all its executions have been reported. */
   onGone(executor: Executor, exit: ExecutorExit): void;
 }
 
 export abstract class Executor {
   abstract readonly kind: "thread" | "process";
-  /** Runs handed over, the one under way first. */
+  /** The assigned executions, starting with the running one. */
   readonly executions = new ExecutionMap<Execution>();
-  /** The slot that has it; a spare process has none yet. */
+  /** The slot that owns the executor. Undefined for a spare process. */
   owner: ExecutorOwner | undefined;
-  /** While samples are taken: the tasks to which those belong. */
+  /** The tasks that ended during profiling, used to attribute samples. */
   endedTasks: EndedTask[] | undefined;
   protected readonly context: ExecContext;
   readonly #writer: BatchWriter;
@@ -98,20 +98,20 @@ export abstract class Executor {
   #isKilled = false;
   readonly #learned = new Set<TemplateNumber>();
   readonly #freeCells: number[] = [];
-  /** Cells of runs taken back that the executor did not come by yet. */
+  /** The cells of retracted executions that the executor has not freed yet. */
   #passedCells: number[] = [];
-  /** Inputs in the batch being written, by their number there. */
+  /** The inputs in the current batch by key, with their index in the batch. */
   readonly #inputs = new Map<string, { readonly number: number; readonly value: StoredValue }>();
   #inputCount = 0;
   #killTimer: NodeJS.Timeout | undefined;
   #lookTimer: NodeJS.Timeout | undefined;
-  /** What the processes that it keeps need to end; null: it keeps none. */
+  /** How long the executor's kept processes need to exit, or null if it has none. */
   #keptMs: number | null = null;
-  /** It was closed, and waits for those. */
+  /** Callbacks waiting for the kept processes to exit. */
   readonly #awaitingProcesses: (() => void)[] = [];
   #isEndingProcesses = false;
 
-  /** @param cells - states of its runs that both sides see; null: it takes one run at a time */
+  /** @param cells - the shared execution states, or null if the executor takes one execution at a time */
   constructor(context: ExecContext, share: Share, cells: Cells | null) {
     this.context = context;
     this.#writer = new BatchWriter(share, context.limits.sharedFrameBytes);
@@ -120,16 +120,16 @@ export abstract class Executor {
   }
 
   protected abstract post(batch: Batch): void;
-  /** Ends it at once, whatever it does; `exited` follows. */
+  /** Kills the executor immediately. `exited` is called afterwards. */
   protected abstract terminate(): void;
-  /** Lets it end by itself, with its own exit handlers; terminated if that takes long. */
+  /** Lets the executor exit normally and run its exit handlers. It is killed if that takes too long. */
   protected abstract finish(): void;
-  /** Has it free memory that nobody uses, as soon as it gets to it. */
+  /** Asks the executor to collect garbage at its next opportunity. */
   abstract collectGarbage(): void;
-  /** Its thread as V8's inspector sees it; undefined: not now. */
+  /** Returns an inspector connection to the executor, or undefined if none is available now. */
   abstract inspected(threads: ThreadInspector): Inspected | undefined;
 
-  /** It has been able to run tasks. */
+  /** Whether the executor has ever become ready. */
   get hasStarted(): boolean {
     return this.#hasStarted;
   }
@@ -138,12 +138,12 @@ export abstract class Executor {
     return this.#hasStarted && !this.#isKilled;
   }
 
-  /** How long `close` may wait for processes that it keeps; null: it keeps none. */
+  /** How long `close` may wait for kept processes, or null if there are none. */
   get keptMs(): number | null {
     return this.#keptMs;
   }
 
-  /** True if it can take one more run. */
+  /** Whether the executor can accept another execution. */
   get hasRoom(): boolean {
     if (this.#isKilled) return false;
     if (this.#cells === null) return this.executions.size === 0;
@@ -151,7 +151,7 @@ export abstract class Executor {
     return this.#freeCells.length > 0;
   }
 
-  /** Hands a run over, with the next `flush`. */
+  /** Queues an execution, which the next `flush` sends. */
   give(execution: Execution): void {
     execution.cell = this.#cells === null ? -1 : this.#newCell(this.#cells);
     const { cell, template, frames } = execution;
@@ -181,7 +181,7 @@ export abstract class Executor {
     this.#writer.add({ type: "forget", template });
   }
 
-  /** Takes a run back; false: it has started. */
+  /** Takes an execution back. Returns false if it has already started. */
   retract(execution: Execution): boolean {
     if (!this.#cells?.swap(execution.cell, cellState.handed, cellState.retracted)) return false;
     this.#passedCells.push(execution.cell);
@@ -189,19 +189,19 @@ export abstract class Executor {
     return true;
   }
 
-  /** Takes back all that has not started. */
+  /** Takes back all executions that have not started. */
   retractAll(): Execution[] {
     return this.executions.values().filter((execution) => this.retract(execution));
   }
 
-  /** Lets one take runs again whose task has seceded and ended. */
+  /** Returns the executor to service after its seceded task has finished. */
   rejoin(): void {
-    // It has dropped what was taken back, and will not come by those cells.
+    // The executor discarded its queue when the task seceded, so it will never free these cells itself.
     this.#freeCells.push(...this.#passedCells.splice(0));
     this.#writer.add({ type: "rejoin" });
   }
 
-  /** Tells a started run to stop, and kills the executor if it does not soon. */
+  /** Cancels a running execution, and kills the executor if it does not stop within the grace period. */
   cancel(execution: Execution): void {
     if (execution.cancelled) return;
     execution.cancelled = true;
@@ -221,7 +221,7 @@ export abstract class Executor {
     }, cleanUpMs + this.context.limits.cancelGraceMs);
   }
 
-  /** Ends the executor; what became of its runs is told when it is gone. */
+  /** Kills the executor. Its executions are reported once it has exited. */
   kill(): void {
     if (this.#isKilled) return;
     this.#isKilled = true;
@@ -230,7 +230,7 @@ export abstract class Executor {
     this.terminate();
   }
 
-  /** Ends an executor that has nothing to do, after the processes that it keeps. */
+  /** Shuts down an idle executor, after stopping its kept processes. */
   close(): void {
     assert(this.executions.size === 0, "an executor with executions was closed");
     if (this.#isKilled) return;
@@ -267,7 +267,7 @@ export abstract class Executor {
     for (const report of readBatch<Report>(batch)) this.#onReport(report);
   }
 
-  /** Keys of the tasks of maps that it runs, with the call that each is at. */
+  /** Yields the key and current call index of each running map task. */
   *calls(): Generator<[WireKey, number]> {
     for (const { cell, instruction } of this.executions.values()) {
       const isRunning = this.#cells?.state(cell) === cellState.running;
@@ -276,12 +276,12 @@ export abstract class Executor {
     }
   }
 
-  /** Something may have ended in the cells. */
+  /** Collects finished results from the cells. */
   protected lookAtCells(): void {
     const cells = this.#cells;
     if (cells === null) return;
     cells.answer();
-    // While the executor rings in time, a look between its rings would be one more message.
+    // Postpone polling while the executor notifies us in time, since a poll would cause an extra message.
     this.#lookTimer?.refresh();
     let ended = false;
     for (
@@ -298,7 +298,7 @@ export abstract class Executor {
     if (ended) this.owner?.onEnded(this);
   }
 
-  /** Nothing is reported any more. */
+  /** Called when the executor has exited and no more reports can arrive. */
   protected exited(exit: ExecutorExit): void {
     this.owner?.onDoomed(this);
     this.#isKilled = true;
@@ -325,7 +325,8 @@ export abstract class Executor {
         this.flush();
         return;
       case "asks-signal":
-        // A signal that came before the question is handled within this turn of the event loop.
+        // Wait one turn of the event loop, so that any signal received before the question has been
+        // handled.
         setImmediate(() => {
           this.#writer.add({ type: "signal", signal: this.context.signal() });
           this.flush();
@@ -365,7 +366,7 @@ export abstract class Executor {
   #onEnd(execution: Execution, report: Extract<Report, { executionId: ExecutionId }>): void {
     this.#release(execution);
     if (report.type === "outdated") {
-      // Its successor gets the run. This one, which is told to be spoilt next, gets no other.
+      // Return the execution for a new executor. Skip `onEnded`, so that this executor gets no more work.
       this.context.logger?.info(
         { slot: execution.instruction.slot, key: execution.instruction.key },
         "Modules were edited: replacing the executor that loaded them",
@@ -396,7 +397,7 @@ export abstract class Executor {
     this.context.end(execution, okOutcome(result, value, this.context.limits.inlineBytes), value);
   }
 
-  // The executor is gone: the state of the cell tells how far each of its runs had come.
+  // Reports an execution of a dead executor. The cell's state shows whether it had started.
   #endLost(execution: Execution, exit: ExecutorExit): void {
     const unseen = this.#hasStarted ? cellState.running : cellState.free;
     const state = this.#cells?.state(execution.cell) ?? unseen;
@@ -411,8 +412,8 @@ export abstract class Executor {
       );
   }
 
-  // The executor says nothing between tasks that it expects to be quick. One that is not must not
-  // keep back those that ended before it.
+  // Polls the cells. The executor sends no notification between tasks that it expects to be quick, so an
+  // unexpectedly slow task would otherwise delay earlier results.
   #lookLater(): void {
     if (this.#cells === null || this.#isKilled) return;
     this.#lookTimer ??= setTimeout(() => {

@@ -1,10 +1,9 @@
-// The executors of one worker: takes the core's instructions, spreads tasks over the slots, keeps results
-// until the store wants them, and posts what happened. User code runs nowhere else. It must not
-// know the core's state, the network or the store.
+// Manages a worker's executors, where all user code runs. It applies the core's instructions to the slots,
+// holds results until the store takes them, and emits events.
 //
-// The shell builds one `Executors`, queues each event for its next turn, hands `out.exec` to
-// `apply` after every step (after `out.store`), and after a step that saw an `ok` outcome calls
-// `takeResult(executionId)` once, for the store to keep or for nobody.
+// The shell creates one `Executors` and queues its events. After each step, it applies `out.store` and then
+// passes `out.exec` to `apply`. It must call `takeResult` once for each `ok` outcome, even if the result is
+// discarded.
 import { availableParallelism } from "node:os";
 import {
   assert,
@@ -35,23 +34,23 @@ import { Slot, SpareProcess } from "./slot.js";
 import { slotEnvironments } from "./start.js";
 
 export interface ExecutorsOptions {
-  /** One thread each. */
+  /** The number of slots, each with one thread. */
   readonly nthreads: number;
-  /** The value of an input, as the store holds it; read while instructions are applied. */
+  /** Returns an input's value from the store. Called during `apply`. */
   readonly inputs: (key: TaskKey) => StoredValue | undefined;
-  /** Called for each event, also from within `apply`: queue it, do not step the core in it. */
+  /** Receives each event, possibly during `apply`. It must queue the event instead of stepping the core. */
   readonly onEvent: (event: ExecEvent) => void;
-  /** Becomes the heap limit of every executor; undefined: node's own. */
+  /** The heap limit of each executor. Defaults to Node's limit. */
   readonly memoryLimitBytes?: number | undefined;
-  /** What tasks see as the address of their worker. */
+  /** The worker address that tasks see. */
   readonly workerAddress?: string | undefined;
-  /** What a task gets that connects to the cluster that runs it; asked each time. */
+  /** Returns the cluster's current address and credentials, whenever a task wants to connect. */
   readonly cluster?: (() => ClusterContact) | undefined;
-  /** The latest signal from outside; asked when a task with child processes ends. */
+  /** Returns the latest signal that the worker received. Called when a task with child processes ends. */
   readonly signal?: (() => JobSignal | null) | undefined;
   /** Called when a cancelled task needs this long to stop its programs. */
   readonly onCleanUp?: ((ms: number) => void) | undefined;
-  /** GPUs that tasks may see, shared out among the slots; undefined: nothing is said about any. */
+  /** The GPUs to divide among the slots. If undefined, GPU visibility is left unchanged. */
   readonly gpus?: readonly string[] | undefined;
   /** Called when an executor cannot be ended: the process should be restarted. */
   readonly onStuck?: ((stuck: StuckExecutor) => void) | undefined;
@@ -61,7 +60,7 @@ export interface ExecutorsOptions {
   readonly limits?: Partial<ExecLimits> | undefined;
 }
 
-/** A thread that does not end although it was terminated: only a new process helps. */
+/** A thread that keeps running after being terminated. Only restarting the process can stop it. */
 export interface StuckExecutor {
   readonly slot: SlotNumber;
   readonly executionId: ExecutionId | undefined;
@@ -92,15 +91,15 @@ export class Executors {
     this.#slots = environments.map((own, at) => new Slot(at, context, this.#spares, own));
   }
 
-  /** Results that wait for the store. */
+  /** The number of results not yet taken. */
   get waitingResults(): number {
     return this.#results.size;
   }
 
   /**
-   * Does what a step of the core asks for. Values of inputs are read during the call.
+   * Applies the core's instructions in order. Input values are read during this call.
    *
-   * @param instructions - `out.exec`, first to last; not kept
+   * @param instructions - `out.exec`; the array is not retained
    */
   apply(instructions: readonly ExecInstruction[]): void {
     for (const instruction of instructions) this.#apply(instruction);
@@ -109,10 +108,9 @@ export class Executors {
   }
 
   /**
-   * The encoded value of an execution whose outcome was `ok`; it is kept here no longer.
+   * Removes and returns the encoded result of a successful execution.
    *
-   * @param executionId - number of the execution
-   * @returns undefined if it was taken or dropped before
+   * @returns undefined if it has already been taken
    */
   takeResult(executionId: ExecutionId): StoredValue | undefined {
     const value = this.#results.get(executionId);
@@ -120,26 +118,23 @@ export class Executors {
     return value;
   }
 
-  /** The call that each running task of a map is at. */
+  /** Returns the current call index of each running map task. */
   calls(): Map<WireKey, number> {
     const executors = this.#slots.flatMap((slot) => slot.executors);
     return new Map(executors.flatMap((executor) => [...executor.calls()]));
   }
 
-  /** Has all executors free memory that nobody uses, as soon as they get to it. */
+  /** Asks all executors to collect garbage at their next opportunity. */
   collectGarbage(): void {
     for (const slot of this.#slots) slot.collectGarbage();
   }
 
-  /**
-   * What functions of tasks computed while samples were taken, which begins with the first question and
-   * ends some time after the last.
-   */
+  /** Returns the profile of the tasks. Sampling starts with the first request and stops a while after the last. */
   profile(query: SampleQuery): Promise<CallTree> {
     return this.#sampler.tree(query);
   }
 
-  /** Gives back what has not started, cancels the rest, then ends all threads and processes. */
+  /** Returns unstarted executions, cancels running ones, and stops all threads and processes. */
   async close(): Promise<void> {
     this.#spares.close();
     this.#sampler.end();
@@ -222,7 +217,7 @@ export class Executors {
     return { instruction, template, frames, inputs, gpus, cell: -1, cancelled: false };
   }
 
-  /** The core starts no more tasks than the resource allows, so enough are free unless tasks share them. */
+  /** Picks unused GPUs. The core enforces the `GPU` resource, so enough are free unless tasks share devices. */
   #freeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
     if (!count || !Number.isInteger(count)) return undefined;
     const taken = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);

@@ -1,17 +1,17 @@
-// Collects garbage when a process has grown by it, in whichever thread this runs. V8 does not feel
-// the weight of shared buffers: what was dropped long ago would stay until the machine is full.
-// Corresponds to dask's ThrottledGC.
+// Triggers garbage collection in the current thread when the process has grown. V8 does not account for
+// shared buffers, so dropped buffers would otherwise pile up until memory is full. Corresponds to Dask's
+// ThrottledGC.
 import { totalmem } from "node:os";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { execLimits } from "../limits.js";
 
-/** The process or the machine may open nothing more. Tasks in threads share the worker's descriptors. */
+/** Whether an error means that file descriptors are exhausted. Tasks in threads share the worker's descriptors. */
 export function isOutOfFiles(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "EMFILE" || code === "ENFILE";
 }
 
-/** Real memory of this process; null while it can open no file, since Linux tells it in one. */
+/** Returns the resident memory, or null if descriptors are exhausted, since Linux provides it through a file. */
 export function residentBytes(): number | null {
   try {
     return process.memoryUsage.rss();
@@ -24,19 +24,19 @@ export function residentBytes(): number | null {
 /** Watches how many bytes come and go, and collects when the process has grown meanwhile. */
 export class GarbageWatch {
   readonly #limits = execLimits;
-  /** However much the process holds, it may not grow by more than this. */
+  /** The most that the process may grow between collections, regardless of its size. */
   readonly #growthMaxBytes: number;
   readonly #urgentBytes: number;
-  /** Since real memory was looked at, and since garbage was collected. */
+  /** Bytes moved since the last memory check. `#uncollectedBytes` counts since the last collection. */
   #movedBytes = 0;
   #uncollectedBytes = 0;
-  /** The least that the process took since garbage was collected. */
+  /** The lowest resident memory since the last collection. */
   #lowBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
   /** When the last collection began, and how long it took. */
   #collectedAtMs = 0;
   #collectTookMs = 0;
 
-  /** @param limitBytes - memory limit of the process; undefined: that of the machine */
+  /** @param limitBytes - the process's memory limit; defaults to the machine's memory */
   constructor(limitBytes: number | undefined) {
     const mostBytes = limitBytes ?? totalmem();
     this.#growthMaxBytes = mostBytes * this.#limits.garbageFraction;
@@ -44,9 +44,9 @@ export class GarbageWatch {
   }
 
   /**
-   * Shared buffers of this size came, or have no more use here.
+   * Records that shared buffers were received or released, and collects garbage if the process has grown.
    *
-   * @returns whether it is time to look at real memory; garbage was collected if it has grown
+   * @returns whether a memory check was due
    */
   moved(bytes: number): boolean {
     this.#movedBytes += bytes;
@@ -59,23 +59,23 @@ export class GarbageWatch {
     this.#lowBytes = Math.min(this.#lowBytes, bytesNow);
     const growthBytes = Math.max(this.#limits.garbageBytes, this.#lowBytes / 2);
     const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);
-    // A little more and the nanny kills the process, which costs more than any collecting.
+    // Near the limit, ignore throttling: being killed by the nanny costs more than any collection.
     const isUrgent = bytesNow > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
     if (isUrgent) this.#collectTookMs = 0;
-    // What it takes after this is known later: V8's own threads give back what was shared.
+    // Measure the new baseline later, because V8 frees shared buffers in background threads.
     if ((hasGrown || isUrgent) && this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
     return true;
   }
 
-  /** V8 would keep several large arrays that are garbage, each as large as the next result. */
+  /** Collects after a large result is dropped. V8 would otherwise keep several such arrays alive. */
   dropped(bytes: number): void {
     if (bytes >= this.#limits.lookEveryBytes) this.collect(this.#limits.resultCollectShare);
   }
 
   /**
-   * Collects at once, unless that would take more than this share of the time.
+   * Collects garbage now, unless collections would then exceed the given share of the time.
    *
-   * @returns whether it did
+   * @returns whether a collection ran
    */
   collect(share: number = this.#limits.collectShare): boolean {
     const startedMs = performance.now();

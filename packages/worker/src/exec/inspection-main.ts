@@ -1,5 +1,5 @@
-// The program of a thread beside the main thread of an executor process: passes messages of V8's inspector
-// between the pipe at descriptor 4 and the main thread, which runs tasks and may not get to any message.
+// A helper thread of an executor process. It relays inspector messages between descriptor 4 and the main
+// thread, which may be too busy with a task to handle messages itself.
 import type { Session } from "node:inspector";
 import { Socket } from "node:net";
 import { onLines } from "./profile/inspection.js";

@@ -1,7 +1,6 @@
-// What the worker's control thread and an executor tell each other: commands one way, reports the
-// other, several in one batch. The same for threads and child processes: a batch is posted as it
-// is, or goes through a pipe in dask's framing. Results of quick tasks come through cells instead
-// (cells.ts).
+// The batched messages between the control thread and an executor: commands to the executor, and reports
+// from it. A batch is posted to a thread, or sent to a child process through a pipe in Dask's framing.
+// Small results of threads use shared memory instead (cells.ts).
 
 import type { Security } from "@acme/comm";
 import {
@@ -16,21 +15,21 @@ import type { ExecutionId, FailedOutcome } from "../core/events.js";
 
 /** How the frames of a value are to be read. */
 export const valueForms = Object.freeze({
-  /** All are the value codec's. */
+  /** All frames are in acme's value format. */
   acme: 0,
-  /** The first one is the header of a `Serialized`. */
+  /** The first frame is the header of a `Serialized`. */
   serialized: 1,
-  /** The first one is the header of a `Pickled`. */
+  /** The first frame is the header of a `Pickled`. */
   pickled: 2,
 });
 
-/** A value as frames. Our own need no header; those of Python's peers keep theirs. */
+/** A value as frames. Values from Python keep their header, and acme's values need none. */
 export interface FormedValue {
   readonly form: (typeof valueForms)[keyof typeof valueForms];
   readonly frames: readonly Uint8Array[];
 }
 
-/** Takes a payload apart. */
+/** Converts a payload to frames. */
 export function formed(payload: Serialized | Pickled): FormedValue {
   if (payload instanceof Serialized && payload.isAcme) {
     return { form: valueForms.acme, frames: payload.frames };
@@ -39,7 +38,7 @@ export function formed(payload: Serialized | Pickled): FormedValue {
   return { form, frames: [payload.headerBytes, ...payload.frames] };
 }
 
-/** Puts a payload together again. */
+/** Rebuilds a payload from frames. */
 export function payloadOf({ form, frames }: FormedValue): Serialized | Pickled {
   if (form === valueForms.acme || frames.length === 0) return Serialized.acme(frames);
   const [header, ...payload] = frames as [Uint8Array, ...Uint8Array[]];
@@ -48,44 +47,44 @@ export function payloadOf({ form, frames }: FormedValue): Serialized | Pickled {
     : new Serialized(header, payload);
 }
 
-/** Number of a template on this worker: short, unlike its id; counts from 1. */
+/** A short, worker-local alias for a template id, starting at 1. */
 export type TemplateNumber = number;
-/** In the place of a template: the task is what a Python client described. */
+/** The template number of a task from a Python client. */
 export const noTemplate = 0;
 
-/** The value of an input; runs of the same batch refer to it by its number in the batch. */
+/** An input value. Runs in the same batch refer to it by its index. */
 export interface InputCommand extends FormedValue {
   readonly type: "input";
   readonly key: string;
-  /** One run uses it, and nobody else sees its large frames: they need no copy. */
+  /** Whether a single run has exclusive use of the frames, so that they need not be copied. */
   readonly own: boolean;
 }
 
 export interface RunCommand {
   readonly type: "run";
   readonly executionId: ExecutionId;
-  /** The place of its state in memory both sides see; -1: there is none. */
+  /** The index of the run's shared memory cell, or -1 if it has none. */
   readonly cell: number;
   readonly key: string;
   readonly template: TemplateNumber;
-  /** Numbers of inputs that came earlier in this batch. */
+  /** The indexes of inputs sent earlier in this batch. */
   readonly inputs: readonly number[];
-  /** The devices that are reserved for it. */
+  /** The GPUs reserved for the run. */
   readonly gpus?: readonly string[];
   /** The row of the call, then its large buffers; or the header and frames of a run spec. */
   readonly frames: readonly Uint8Array[];
 }
 
-/** The cluster that this worker belongs to, as a task may connect to it. */
+/** The address and credentials with which a task can connect to its cluster. */
 export interface ClusterContact {
   readonly address: string;
   readonly security: Security | undefined;
 }
 
-/** A signal from outside, which other processes of the job may have got too. */
+/** A signal that the worker received, and that other processes of the job may have received too. */
 export interface JobSignal {
   readonly name: string;
-  /** By `Date.now()`. */
+  /** The time of receipt, from `Date.now()`. */
   readonly atMs: number;
 }
 
@@ -95,18 +94,18 @@ export type Command =
   | InputCommand
   | RunCommand
   | { type: "cancel"; executionId: ExecutionId }
-  /** It has a slot again after a task has seceded; the runs before this were all taken back. */
+  /** The executor has a slot again after a secession. All earlier runs have been retracted. */
   | { type: "rejoin" }
-  /** The executor is to end the processes that it keeps, as before it is ended itself. */
+  /** Tells the executor to stop the processes that it keeps between tasks. */
   | { type: "end-processes" }
   /** The answer to `asks-end-processes`. */
   | { type: "processes-ended" }
-  /** The answer to a report that asks for it. */
+  /** The answer to `asks-cluster`. */
   | { type: "cluster"; contact: ClusterContact }
-  /** Likewise: the latest signal that the worker got. */
+  /** The answer to `asks-signal`, with the worker's latest signal. */
   | { type: "signal"; signal: JobSignal | null };
 
-/** What a task returned, with what the scheduler wants to know about it. */
+/** A task's result, with the metadata for the scheduler. */
 export interface Result extends FormedValue {
   readonly typename: string;
   readonly startMs: number;
@@ -120,13 +119,13 @@ export interface ErrorReport
 }
 
 export type Report =
-  /** Code is loaded, executions can come. */
+  /** The executor has started and accepts executions. */
   | { type: "ready" }
   | ({ type: "ok"; executionId: ExecutionId } & Result)
   | ErrorReport
   /**
-   * `aborted`: it ended after it had been told to stop. `outdated`: not begun, since modules that
-   * it needs were edited after the executor had loaded them.
+   * `aborted` means that the run ended after being cancelled. `outdated` means that it did not start,
+   * because its modules were edited after the executor loaded them.
    */
   | { type: "rescheduled" | "aborted" | "outdated" | "seceded"; executionId: ExecutionId }
   /** A task wants to connect to the cluster that runs it. */
@@ -136,50 +135,50 @@ export type Report =
   | { type: "asks-end-processes" }
   /** A cancelled task needs this long to stop its programs. */
   | { type: "cleans-up"; executionId: ExecutionId; ms: number }
-  /** It keeps processes between tasks that need this long to end; null: none any more. */
+  /** How long the executor's kept processes need to exit, or null if none remain. */
   | { type: "keeps-processes"; ms: number | null }
-  /** Something failed outside of any task; told once, the executor is replaced after it. */
+  /** An error occurred outside any task. The executor is then replaced. */
   | { type: "stray"; text: string }
-  /** Not to be given further executions: its state is doubtful. Nothing runs in it any more. */
+  /** The executor's state is unreliable. It has stopped running tasks and must not be given more. */
   | { type: "spoilt" };
 
-/** Several messages on their way: each as JSON, with the lengths of its frames in their place. */
+/** Several messages as JSON, with each frame replaced by its length. */
 export interface Batch {
   text: string;
-  /** All small frames, end to end. */
+  /** The small frames, concatenated. */
   bytes: Uint8Array;
-  /** The large ones, in memory of their own. */
+  /** The large frames, each in its own buffer. */
   large: Uint8Array[];
 }
 
-/** Stands for the length of a large frame. */
+/** The placeholder length of a large frame. */
 const isLarge = -1;
 
-/** User code may post to the same port; only batches are ours. */
+/** Recognises batches, because user code may post other messages to the same port. */
 export function isBatch(message: unknown): message is Batch {
   if (typeof message !== "object" || message === null) return false;
   const { text, bytes, large } = message as Partial<Batch>;
   return typeof text === "string" && bytes instanceof Uint8Array && Array.isArray(large);
 }
 
-/** How a large frame leaves: shared with another thread, or as it is through a pipe. */
+/** Prepares a large frame for sending, either through shared memory or through a pipe. */
 export type Share = (frame: Uint8Array) => Uint8Array;
 
-/** A copy of a frame in memory that other threads see. */
+/** Copies a frame into shared memory. */
 export const shareCopy: Share = (frame) => {
   const shared = new Uint8Array(new SharedArrayBuffer(frame.byteLength));
   shared.set(frame);
   return shared;
 };
 
-/** For frames that nobody writes to any more: one that lies in such memory needs no copy. */
+/** Like `shareCopy`, but reuses a frame that is already shared. The frame must not be modified afterwards. */
 export const shareFrame: Share = (frame) =>
   frame.buffer instanceof SharedArrayBuffer ? frame : shareCopy(frame);
 
-/** Leaves a frame where it is: a pipe reads it from there. */
+/** Returns the frame unchanged, for writing to a pipe. */
 export const passFrame: Share = (frame) => frame;
 
-/** Collects one batch; what is written is read back in the same order. */
+/** Collects messages into a batch, preserving their order. */
 export class BatchWriter {
   readonly #share: Share;
   readonly #largeBytes: number;
@@ -188,7 +187,7 @@ export class BatchWriter {
   #smallBytes = 0;
   #large: Uint8Array[] = [];
 
-  /** @param largeBytes - frames of at least this size are not copied together */
+  /** @param largeBytes - frames of at least this size are sent separately */
   constructor(share: Share, largeBytes: number) {
     this.#share = share;
     this.#largeBytes = largeBytes;
@@ -213,7 +212,7 @@ export class BatchWriter {
     return frame.byteLength;
   }
 
-  /** The batch; the writer is empty afterwards. Its `bytes` own their memory. */
+  /** Returns the batch and resets the writer. The batch's `bytes` have their own buffer. */
   take(): Batch {
     const bytes = new Uint8Array(this.#smallBytes);
     let at = 0;
@@ -230,7 +229,7 @@ export class BatchWriter {
   }
 }
 
-/** The messages of a batch, in order. Small frames are views of it. */
+/** Decodes a batch's messages. Small frames are views into the batch. */
 export function readBatch<Message extends Command | Report>(batch: Batch): Message[] {
   const { text, bytes, large } = batch;
   let at = 0;
@@ -250,7 +249,7 @@ export function readBatch<Message extends Command | Report>(batch: Batch): Messa
   return JSON.parse(text).map(messageOf);
 }
 
-/** Where frames are written to; both ends of a pipe hold a socket. */
+/** The socket methods needed to write a batch. */
 export interface ByteSink {
   cork(): void;
   uncork(): void;
@@ -266,7 +265,7 @@ export function writeBatch(sink: ByteSink, { text, bytes, large }: Batch): void 
   sink.uncork();
 }
 
-/** A parser that gives each batch of a pipe. `allocate` makes the memory of large frames. */
+/** Returns a parser for the batches from a pipe. `allocate` provides the buffers for large frames. */
 export function batchParser(
   onBatch: (batch: Batch) => void,
   allocate?: (byteLength: number) => Uint8Array,

@@ -1,5 +1,5 @@
-// An executor in a child process: for native code, and for tasks that may kill what runs them.
-// Batches go over a pipe of its own, so that its stdout and stderr stay its own too.
+// An executor in a child process, for native code and tasks that may crash. Batches use a dedicated pipe,
+// which leaves stdout and stderr to the task.
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { fileURLToPath } from "node:url";
@@ -44,7 +44,7 @@ export class ProcessExecutor extends Executor {
     return this.#hasExited;
   }
 
-  /** Nothing of its memory is shared, so its own collector knows best. */
+  /** Does nothing: a child process has no shared buffers, so its own collector suffices. */
   collectGarbage(): void {}
 
   inspected(): Inspected {
@@ -80,7 +80,7 @@ export class ProcessExecutor extends Executor {
         this.terminate();
       }
     });
-    // Writing to a child that died meanwhile; its exit tells the rest.
+    // Writes fail if the child has died, which the exit handler reports.
     this.#pipe.on("error", () => {});
     child.stdout?.on("data", (chunk: Uint8Array) => this.output(chunk));
     child.stderr?.on("data", (chunk: Uint8Array) => {
@@ -92,7 +92,8 @@ export class ProcessExecutor extends Executor {
       this.#failure = error;
       if (child.pid === undefined) this.#onExit(null, null);
     });
-    // `close` comes when its pipes are empty too; a grandchild may hold them open for ever.
+    // `close` also waits for the pipes, which a grandchild may hold open forever, so `exit` starts a
+    // timeout.
     child.on("close", (code, signal) => this.#onExit(code, signal));
     child.on("exit", (code, signal) => {
       setTimeout(() => this.#onExit(code, signal), this.context.limits.drainMs);
@@ -130,10 +131,10 @@ export class ProcessExecutor extends Executor {
   }
 }
 
-/** Processes that the nanny has ended since they took too much memory. */
+/** The pids of processes that the nanny has killed for using too much memory. */
 const endedForMemory = new Set<number>();
 
-/** The nanny ends a process of this worker, since the worker takes too much memory. */
+/** Records that the nanny is killing a child process for its memory use, so that the error can say so. */
 export function endsForMemory(pid: number): void {
   endedForMemory.add(pid);
 }

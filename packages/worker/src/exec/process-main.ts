@@ -1,5 +1,5 @@
-// The program of an executor process: wires the task runner to the pipe at descriptor 3. It ends
-// when the worker closes the pipe or is gone; the worker alone decides about its life.
+// The entry point of an executor process, which connects the task runner to the pipe on descriptor 3. It
+// exits when the worker closes the pipe or dies.
 import { Socket } from "node:net";
 import { Worker } from "node:worker_threads";
 import { TaskRunner } from "./inside/task-runner.js";
@@ -18,7 +18,7 @@ const runner = new TaskRunner({
   slotBytes,
   workerAddress,
   limits,
-  // One run is handed over at a time, so it is never taken back.
+  // A process receives one execution at a time, so none is ever retracted.
   claim: () => true,
   isCancelled: () => false,
   ended: (report) => tell(report),
@@ -28,7 +28,7 @@ const runner = new TaskRunner({
 });
 process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));
-// A terminal and batch systems signal the whole group; the worker hands over and decides.
+// Terminals and batch systems signal the whole group. Only record the signal, and let the worker shut down.
 const groupSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 for (const signal of groupSignals) process.on(signal, () => runner.signals.received(signal));
 
@@ -36,9 +36,9 @@ const parser = batchParser((batch) => runner.receive(batch));
 pipe.on("data", (chunk: Uint8Array) => parser.push(chunk));
 pipe.on("error", () => process.exit(0));
 pipe.on("close", () => process.exit(0));
-// From the beginning: once a task computes, no thread can be started to look what it does.
+// Start the profiling thread now, because that is impossible once a task blocks the main thread.
 const inspection = new Worker(new URL("./inspection-main.js", import.meta.url), { execArgv: [] });
 inspection.unref();
-// Tasks run without it too.
+// Profiling is optional, so ignore failures.
 inspection.on("error", () => {});
 tell({ type: "ready" });

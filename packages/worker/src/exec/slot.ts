@@ -1,5 +1,5 @@
-// One slot: does its executions in the order given, one at a time, in its thread or in a child process,
-// and replaces executors that die, are killed or are left by a task that secedes.
+// A slot runs its executions one at a time, in order, in its thread or a child process. It replaces an
+// executor that dies, is killed, or is taken over by a seceding task.
 import type { SlotNumber } from "../core/events.js";
 import type { Execution, ExecutorExit } from "./execution.js";
 import type { ExecContext, Executor, ExecutorOwner } from "./executor.js";
@@ -14,14 +14,14 @@ export class Slot implements ExecutorOwner {
   readonly #spares: SpareProcess;
   readonly #environment: SlotEnvironment;
   readonly #queue: Execution[] = [];
-  /** All that are not gone, also those that are ending or were left. */
+  /** All live executors, including those that are exiting or running a seceded task. */
   readonly #executors = new Set<Executor>();
-  /** Threads whose task has seceded and ended, the latest last, each with the timer that ends it. */
+  /** Spare threads whose seceded task has finished, newest last, each with its idle timer. */
   readonly #resting = new Map<Executor, NodeJS.Timeout>();
   #thread: Executor | undefined;
   #child: Executor | undefined;
   #childIsForSuspects = false;
-  /** The core was told that executions may come. */
+  /** Whether the core has been told that the slot is ready. */
   #isOpen = false;
   #failedStarts = 0;
   #startTimer: NodeJS.Timeout | undefined;
@@ -46,7 +46,7 @@ export class Slot implements ExecutorOwner {
     return [...this.#executors];
   }
 
-  /** Takes a run; `flush` hands it over. */
+  /** Queues an execution, which `flush` passes to an executor. */
   add(execution: Execution): void {
     const impossible =
       this.#isClosing || (!this.#isOpen && execution.instruction.executor === "thread");
@@ -54,7 +54,7 @@ export class Slot implements ExecutorOwner {
     else this.#queue.push(execution);
   }
 
-  /** Gives a run back unless it has started. */
+  /** Returns an execution to the core, unless it has started. */
   retract(execution: Execution): void {
     if (this.#takeBack(execution)) this.#context.end(execution, { type: "returned" });
     else this.#context.emit({ type: "claimed", executionId: execution.instruction.executionId });
@@ -69,7 +69,7 @@ export class Slot implements ExecutorOwner {
     for (const executor of this.#executors) executor.forget(template);
   }
 
-  /** Hands over what can be handed over. */
+  /** Passes as many queued executions to executors as they accept. */
   flush(): void {
     for (let execution = this.#queue[0]; execution !== undefined; execution = this.#queue[0]) {
       const executor = this.#executorFor(execution);
@@ -86,7 +86,7 @@ export class Slot implements ExecutorOwner {
     for (const executor of this.#executors) executor.collectGarbage();
   }
 
-  /** Gives back what has not started, cancels the rest, then ends all executors. */
+  /** Returns unstarted executions, cancels running ones, and stops all executors. */
   async close(): Promise<void> {
     this.#isClosing = true;
     clearTimeout(this.#startTimer);
@@ -95,7 +95,7 @@ export class Slot implements ExecutorOwner {
     for (const executor of this.#executors) {
       for (const execution of executor.executions.values()) executor.cancel(execution);
     }
-    // An executor whose task does not stop in its time is killed by `cancel`.
+    // This wait is bounded, because `cancel` kills an executor whose task does not stop in time.
     await this.#until(() =>
       this.executors.every((one) => one.executions.size === 0 || !one.isReady),
     );
@@ -174,7 +174,7 @@ export class Slot implements ExecutorOwner {
     clearTimeout(this.#idleTimer);
     const known = this.#child;
     if (known !== undefined) {
-      // Suspects follow each other in one child, but never share it with ordinary tasks.
+      // Tasks suspected of a crash may reuse one child process, but never share it with ordinary tasks.
       if (execution.instruction.isolate === this.#childIsForSuspects || known.executions.size > 0)
         return known;
       known.close();
@@ -196,7 +196,7 @@ export class Slot implements ExecutorOwner {
     return undefined;
   }
 
-  /** False: it has started. */
+  /** Removes an execution from the queue or its executor. Returns false if it has started. */
   #takeBack(execution: Execution): boolean {
     const at = this.#queue.indexOf(execution);
     if (at < 0) return this.#executorOf(execution)?.retract(execution) === true;
@@ -223,7 +223,10 @@ export class Slot implements ExecutorOwner {
     }, this.#context.limits.idleChildMs).unref();
   }
 
-  /** A new thread takes a hundred times as long as a small task, and has to load all modules again. */
+  /**
+   * Replaces a seceded thread, with a spare if possible. Starting a thread takes as long as a hundred small
+   * tasks, and reloads all modules.
+   */
   #followThread(): void {
     const rested = [...this.#resting.keys()].at(-1);
     if (rested === undefined) {
@@ -302,8 +305,8 @@ export class Slot implements ExecutorOwner {
 }
 
 /**
- * Child processes for all slots: started on demand, with one that waits from the first on, so that
- * a suspect task does not wait for a process to start.
+ * Provides child processes to the slots. After the first request it keeps a spare ready, so that an
+ * isolated task need not wait for a process to start.
  */
 export class SpareProcess {
   readonly #context: ExecContext;
@@ -314,9 +317,9 @@ export class SpareProcess {
     this.#context = context;
   }
 
-  /** A process that has run nothing yet. */
+  /** Returns an unused process. */
   take(environment: SlotEnvironment): ProcessExecutor {
-    // One that waits has its variables already.
+    // The spare cannot be used, because its environment is already fixed.
     if (environment !== undefined) return new ProcessExecutor(this.#context, environment);
     const spare = this.#spare;
     this.#spare = undefined;

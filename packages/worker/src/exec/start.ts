@@ -1,6 +1,5 @@
-// How executors start: where their programs lie, with which options of node, how much heap, and
-// which GPUs they see. Threads and processes always run compiled files, also when this package runs
-// from its sources.
+// The startup settings of executors: entry files, Node options, heap limit and visible GPUs. Executors
+// always run compiled files, even when this package runs from source.
 import { Worker, type WorkerOptions } from "node:worker_threads";
 import { tsxIn } from "@acme/runtime/text";
 
@@ -16,15 +15,16 @@ function compiled(file: URL): URL {
   return file;
 }
 
-/** What makes node do something else than run a file, or concerns one process alone. */
+/** Options that are not inherited, because they change what Node runs or apply to only one process. */
 const ofProgram =
   /^(-(e|p|pe|i|c)$|--(eval|print|input-type|interactive|check|inspect|watch|test|max-old-space-size)\b)/;
 /** Resolves this repository's packages to their sources, which executors cannot run. */
 const sourceCondition = "@acme/source";
 
-/** Options of this process that child processes should have too: loaders, no debugger port. */
+/** Returns the Node options that child processes inherit, such as loaders but not the debugger port. */
 export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv): string[] {
-  // Node takes no value that begins with a dash. One that stayed alone would be run as the program.
+  // Group each option with its values, which never start with a dash. A leftover value would be run as the
+  // script.
   const options: string[][] = [];
   for (const word of execArgv) {
     if (word.startsWith("-")) options.push([word]);
@@ -35,7 +35,7 @@ export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv
   return options.filter(isKept).flat();
 }
 
-/** Options for threads; undefined where they inherit them all by themselves, which suits best. */
+/** Returns the Node options for threads, or undefined to let them inherit the options, which is preferred. */
 export function threadExecArgv(execArgv: readonly string[] = process.execArgv) {
   const runsSources = execArgv.some((option) => option.endsWith(sourceCondition));
   // The worker's own thread may have been started without tsx; see `spawnWorker`.
@@ -44,11 +44,11 @@ export function threadExecArgv(execArgv: readonly string[] = process.execArgv) {
 
 const bytesPerMiB = 2 ** 20;
 
-/** The heap limit of an executor; undefined: node's own. */
+/** Returns an executor's heap limit, or undefined for Node's default. */
 export const heapMiB = (limitBytes: number | undefined): number | undefined =>
   limitBytes === undefined ? undefined : Math.max(16, Math.floor(limitBytes / bytesPerMiB));
 
-/** @param limitBytes - memory limit of the worker, which becomes that of the heap */
+/** @param limitBytes - the worker's memory limit, used as the thread's heap limit */
 export function startThread(
   file: URL,
   limitBytes: number | undefined,
@@ -63,7 +63,7 @@ export function startThread(
   });
 }
 
-/** All devices, in runs of equal length; those of whom there are more take turns. */
+/** Splits devices evenly into `hands` consecutive groups. If there are too few, they are shared round-robin. */
 export function dealDevices(devices: readonly string[], hands: number): string[][] {
   const count = devices.length;
   return Array.from({ length: hands }, (_, hand) => {
@@ -73,14 +73,14 @@ export function dealDevices(devices: readonly string[], hands: number): string[]
   });
 }
 
-/** Variables of an executor; undefined: those of this process. */
+/** Additional environment variables for an executor, or undefined for none. */
 export type SlotEnvironment = Readonly<Record<string, string>> | undefined;
 
 /**
- * Which GPUs the executor of each slot sees. A thread sees them in its own `process.env` alone, as
- * native code reads the variables of the whole process; a child process sees them everywhere.
+ * Returns the variables that select each slot's GPUs. In a thread they affect only `process.env`, because
+ * native code reads the process-wide environment. In a child process they also affect native code.
  *
- * @param devices - of the worker; undefined: nothing is said about any
+ * @param devices - the worker's GPUs, or undefined to set no variables
  */
 export function slotEnvironments(
   devices: readonly string[] | undefined,

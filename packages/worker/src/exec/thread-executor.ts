@@ -1,5 +1,5 @@
-// An executor in a worker thread: starts it with its cells and heap limit, carries batches, and
-// tells why it ended. Corresponds to a slot of dask's thread pool, except that it can be killed.
+// An executor in a worker thread. It starts the thread with its cells and heap limit, relays batches, and
+// explains why the thread exited. Unlike a thread in Dask's pool, it can be killed.
 import type { Worker } from "node:worker_threads";
 import { bell, Cells, collect, type ThreadData } from "./cells.js";
 import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";
@@ -11,7 +11,7 @@ import { entryFiles, type SlotEnvironment, startThread } from "./start.js";
 export class ThreadExecutor extends Executor {
   readonly kind = "thread";
   readonly #worker: Worker;
-  /** It was asked to and has not come to it yet. */
+  /** Whether a garbage collection request is pending. */
   #isCollecting = false;
   #error: unknown;
   #stuckTimer: NodeJS.Timeout | undefined;
@@ -87,7 +87,7 @@ export class ThreadExecutor extends Executor {
     this.lookAtCells();
     if (message === bell) return;
     this.received(message as Batch);
-    // What ended in cells behind these may have rung long ago, when it was not its turn yet.
+    // Check again: cells are read in order, so earlier results may have been blocked behind these reports.
     this.lookAtCells();
   }
 

@@ -1,5 +1,5 @@
-// The program of an executor thread: wires the task runner to the port of its thread and to the
-// cells it shares with the control thread.
+// The entry point of an executor thread, which connects the task runner to the message port and the shared
+// cells.
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
@@ -13,28 +13,29 @@ assert(port !== null, "thread-main runs in a worker thread only");
 const { limits, slotBytes, workerAddress, ...data } = workerData as ThreadData;
 const cells = new Cells(data.cells, limits.cellBytes);
 const garbage = new GarbageWatch(data.memoryLimitBytes);
-// A result may lie in shared memory that later tasks write to, such as that of WebAssembly with threads.
+// Always copy results, because later tasks may overwrite shared memory, such as that of threaded
+// WebAssembly.
 const writer = new BatchWriter(shareCopy, limits.sharedFrameBytes);
 
-/** Something ended in a cell and the control thread was not told. */
+/** Whether a cell has a result that the control thread has not been notified of. */
 let unrung = false;
 
 function tell(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
   const batch = writer.take();
-  // Copied, never transferred: once a thread has given a buffer away, V8 checks for that at each use of any
-  // typed array in it. Under node 20 and 22 the loops of users then take half as long again.
+  // Never transfer buffers. After one transfer, V8 checks every typed array access in the thread for
+  // detachment, which slows user loops by 50 % on Node 20 and 22.
   port?.postMessage(batch);
   garbage.moved(largeBytes(batch));
 }
 
 function tellEnd(cell: number, ...reports: Report[]): void {
-  // Before it is posted: once the control thread has the report, the cell is its own again.
+  // Set the state first, because the control thread may reuse the cell as soon as it has the report.
   if (cell >= 0) cells.setState(cell, cellState.endedPosted);
   tell(...reports);
 }
 
-/** Once read or sent, the shared frames of a batch are only held by garbage here. */
+/** The size of a batch's shared frames, which become garbage in this thread once they are read or sent. */
 const largeBytes = ({ large }: Batch): number => totalBytes(large);
 
 const runner = new TaskRunner({

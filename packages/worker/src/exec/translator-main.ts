@@ -1,5 +1,5 @@
-// The program of the translator thread: opens values of our own kind and writes them in Python's
-// form. It calls no function of a task, but may load the module of a class that a value is made of.
+// The entry point of the translator thread, which converts acme values to Python's format. It runs no
+// tasks, but may load the modules of classes in a value.
 import { parentPort } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { writePython } from "@acme/python";

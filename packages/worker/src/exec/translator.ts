@@ -1,5 +1,5 @@
-// Puts values of our own kind into Python's form for peers that are Python's, in a thread of its
-// own: the control thread opens no value. Large buffers are shared with that thread, never copied.
+// Converts acme values for Python peers. This runs in a separate thread, because the control thread never
+// decodes values. Large buffers are shared with that thread.
 import type { Worker } from "node:worker_threads";
 import { Serialized, type TaskKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
@@ -7,13 +7,13 @@ import type { StoredValue } from "../store/spill-files.js";
 import { type FormedValue, payloadOf, shareFrame } from "./messages.js";
 import { entryFiles, startThread } from "./start.js";
 
-/** Values on their way there. */
+/** Values sent to the translator thread. */
 export interface TranslationRequest {
   readonly id: number;
   readonly values: readonly { readonly key: string; readonly frames: readonly Uint8Array[] }[];
 }
 
-/** One value on its way back; with a problem it has no form in Python. */
+/** A converted value, or the reason why it cannot be converted. */
 export type Translated = FormedValue | { readonly problem: string };
 
 export interface TranslationReply {
@@ -37,8 +37,8 @@ export class Translator {
   }
 
   /**
-   * The same values as any Python peer reads them. One that has no form in Python becomes what
-   * makes dask raise a TypeError that says why.
+   * Returns the values in Python's format. An unconvertible value becomes a payload that makes Dask raise a
+   * TypeError with the reason.
    */
   async forPython(
     values: ReadonlyMap<TaskKey, StoredValue>,

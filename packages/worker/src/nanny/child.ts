@@ -1,5 +1,4 @@
-// The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides;
-// how much memory it takes, `ProcessTree` finds out.
+// Starts and signals a worker process on behalf of its nanny.
 import { type ChildProcess, fork } from "node:child_process";
 import { threadVariables, tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";
@@ -15,7 +14,7 @@ export type { ToWorkerProcess };
 
 interface ChildOptions {
   entry: string;
-  /** A process that waits to be used, for the first start. */
+  /** A pre-started process to use for the first start. */
   spare?: ChildProcess | undefined;
   options: WorkerServerOptions;
   onEvent: (event: NannyEvent) => void;
@@ -27,8 +26,8 @@ export class Child {
   #process: ChildProcess | undefined;
   #spare: ChildProcess | undefined;
   #keepsAlive = true;
-  /** The last process that has registered: it listens to messages, and may have tasks. */
   #isOnStandby = false;
+  /** The last process that has registered. It listens for messages, and may have tasks. */
   #registered: ChildProcess | undefined;
 
   constructor(options: ChildOptions) {
@@ -55,7 +54,7 @@ export class Child {
     });
     child.once("exit", (code, signal) => {
       this.#process = undefined;
-      // What its tasks have started does not outlive it.
+      // Kill any processes that the worker's tasks left behind.
       if (child.pid !== undefined) kill(-child.pid, "SIGKILL");
       onEvent({ type: "exited", code, signal });
     });
@@ -68,26 +67,26 @@ export class Child {
     if (this.#isOnStandby) tell(child, { type: "standby", isOn: true });
     void Promise.resolve(scheduler).then(
       (address) => tell(child, { type: "scheduler", address }),
-      // Whoever starts the scheduler knows, and ends this nanny.
+      // The code that starts the scheduler handles this failure, and stops the nanny.
       () => {},
     );
   }
 
-  /** This process may end although the child runs, or one that is started later. */
+  /** Lets this process exit while the child, or a later replacement, is still running. */
   unref(): void {
     this.#keepsAlive = false;
     this.#process?.unref();
     this.#process?.channel?.unref();
   }
 
-  /** The process that was started ahead, if it is still there; once. */
+  /** Returns the pre-started process if it is still alive. It can be taken only once. */
   #takeSpare(): ChildProcess | undefined {
     const spare = this.#spare;
     this.#spare = undefined;
     return spare?.connected && spare.pid !== undefined ? spare : undefined;
   }
 
-  /** Ends a process that the child has started, and has it know why. */
+  /** Kills one of the worker's descendants for its memory use, after telling the worker why. */
   endForMemory(pid: number): void {
     const child = this.#process;
     const end = () => kill(pid, "SIGKILL");
@@ -119,10 +118,10 @@ function tell(child: ChildProcess, message: ToWorkerProcess): void {
   if (child.connected) child.send(message, () => {});
 }
 
-/** Signals a process or, if negative, a group; one that is gone is no error. */
+/** Signals a process, or a group if `pid` is negative. Ignores processes that have exited. */
 function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
   try {
-    // Windows has no groups: there the worker alone is ended.
+    // Windows has no process groups, so only the worker itself is killed there.
     process.kill(process.platform === "win32" ? Math.abs(pid) : pid, signal);
   } catch (error) {
     // macOS answers EPERM for a group of zombies.
@@ -132,10 +131,9 @@ function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
 }
 
 /**
- * Starts a process for `startNanny({ spare })`. One that is not used ends with its channel
- * (`disconnect()`).
+ * Starts a process for `startNanny({ spare })`. To discard an unused process, call its `disconnect()`.
  *
- * @param entry - the file of a worker process
+ * @param entry - the entry file of a worker process
  * @example
  * ```ts
  * const spare = spawnWorker(require.resolve("@acme/worker/worker-process"));
@@ -143,27 +141,28 @@ function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
  */
 export function spawnWorker(entry: string): ChildProcess {
   const options = inheritedExecArgv();
-  // Its own thread runs no code of users: it gets tsx as arguments, to pass on to its executors.
+  // The worker's main thread runs no user code, so it gets the tsx options only as arguments for its
+  // executors.
   const [execArgv, forExecutors] = tsxIn(options) === "alone" ? [[], options] : [options, []];
-  // Its own process group, so that what a task started dies with it.
+  // Create a new process group, so that processes started by tasks can be killed with the worker.
   const child = fork(entry, forExecutors, {
     detached: true,
     env: childEnvironment(process.env),
     execArgv,
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
-  // Whoever uses it listens for this as well; until then nobody does.
+  // Prevents an unhandled error before the nanny adds its own listener.
   child.on("error", () => {});
   return child;
 }
 
-/** One thread per task. */
+/** Limits numeric libraries to one thread per task. */
 const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
 
 /**
- * The environment of a worker process.
+ * Returns the environment of a worker process.
  *
- * @param own - the nanny's own; what the user has set wins
+ * @param own - the nanny's environment, which overrides the defaults
  */
 export function childEnvironment(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...defaults, ...own, ...mallocVariables(own) };

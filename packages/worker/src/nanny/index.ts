@@ -1,5 +1,4 @@
-// What a program needs that keeps workers in processes of their own: nannies, and nothing that a
-// worker itself would load.
+// The entry point for programs that run nannies. It avoids loading the worker's own code.
 
 export { machineMemoryBytes } from "@acme/runtime";
 export { claimWorkFolder, defaultWorkFolder, WorkFolderError } from "../shell/machine.js";

@@ -1,5 +1,5 @@
-// A nanny: one address, one worker process that it starts, watches and restarts. Its small core
-// decides; here are only the process, the requests and the clock.
+// The nanny's shell, which manages the worker process, serves requests and runs timers. Decisions are made
+// in core/nanny.ts.
 import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -35,28 +35,28 @@ export interface NannyServerOptions {
   /** Options of the worker; its `nanny` is filled in here. */
   worker: WorkerServerOptions;
   security?: Security | undefined;
-  /** Where to listen for the scheduler's requests; of several, the first free address. */
+  /** The address for the scheduler's requests. If several are given, the first free address is used. */
   listen: string | readonly string[];
   /** The file that a worker process runs. */
   entry: string;
-  /** A process of that file that was started ahead and waits; see `spawnWorker`. */
+  /** A pre-started worker process; see `spawnWorker`. */
   spare?: ChildProcess | undefined;
-  /** Takes the lines that nanny and worker log, in place of standard error. */
+  /** Receives the log records of the nanny and the worker, instead of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
-  /** The scheduler has told the worker that it ends. */
+  /** Called when the worker exits because the scheduler is shutting down. */
   onSchedulerEnded?: (() => void) | undefined;
-  /** The worker is registered with a scheduler. */
+  /** Called each time the worker registers with a scheduler. */
   onRegistered?: (() => void) | undefined;
-  /** Starts before a worker that was never registered is given up; default: as for any other. */
+  /** The start attempts allowed before the first registration. Defaults to the limit for later restarts. */
   firstStarts?: number | undefined;
-  /** The worker is not started before this; default: at once. */
+  /** If given, the worker starts only after this promise resolves. */
   startAfter?: Promise<unknown> | undefined;
-  /** Between two looks at the worker's memory; default 200. */
+  /** The interval between memory measurements. Default 200. */
   memoryProbeMs?: number | undefined;
 }
 
 const defaultProbeMs = 200;
-/** Only dask's scheduler listens to what a nanny says at first, and a start has better to do. */
+/** Delays `register_nanny` so that it does not slow down startup. Only Dask's scheduler uses it. */
 const helloDelayMs = 1_000;
 const helloTimeoutMs = 10_000;
 const helloRetryMs = 1_000;
@@ -64,18 +64,18 @@ const helloRetryMs = 1_000;
 /** A nanny that listens and has started its worker. */
 export interface NannyServer {
   readonly address: string;
-  /** The worker can run tasks for the first time, or the nanny has given up. */
+  /** Resolves when the worker can first run tasks, or when the nanny gives up. */
   readonly ready: Promise<void>;
-  /** Exit code for the command that hosts it. */
+  /** Resolves to the exit code for the hosting command. */
   readonly ended: Promise<number>;
   /** Process id of the worker, while there is one. */
   readonly workerPid: number | undefined;
-  /** The process may end although the nanny and its worker are there; the worker ends then. */
+  /** Lets this process exit while the nanny is running. The worker then exits too. */
   unref(): void;
   /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
   setStandby(isOn: boolean): void;
   /**
-   * Lets the worker finish or hand over within this time, then ends.
+   * Gives the worker `graceMs` to finish or hand over its work, and then shuts down.
    *
    * @param options - with `clusterEnds`, a worker that takes longer is killed without a warning
    */
@@ -215,7 +215,7 @@ class Nanny implements NannyServer {
       this.#options.onRegistered?.();
     } else if (message.type === "scheduler-ended") this.#options.onSchedulerEnded?.();
     else if (message.type === "log") this.#options.onLog?.(message.record);
-    // Not all is the worker's: node under `--watch` and preloaded modules use the channel too.
+    // Ignore other messages, because `node --watch` and preloaded modules also use this channel.
     else if (message.type === "stuck") {
       this.#logger.error(`${message.reason}; the worker process is ended`);
       this.#child.signal("SIGKILL");
@@ -251,7 +251,7 @@ class Nanny implements NannyServer {
       if (pid !== undefined) {
         if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid) };
         const measured = await watched.tree.measure(mostBytes);
-        // Not of a process that ended meanwhile: its successor would be blamed.
+        // Discard the measurement if the process has exited, or it would be applied to its replacement.
         if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measured });
       }
       await sleep(memoryProbeMs, undefined, { ref: false });
@@ -259,7 +259,7 @@ class Nanny implements NannyServer {
     }
   }
 
-  /** dask's hello: the scheduler then knows a nanny lives here. */
+  /** Registers the nanny with the scheduler, as Dask does. */
   async #sayHello(): Promise<void> {
     await sleep(helloDelayMs, undefined, { ref: false });
     while (!this.#over.signal.aborted) {
@@ -289,7 +289,7 @@ class Nanny implements NannyServer {
 
 export interface NanniedWorker {
   worker: WorkerServerOptions;
-  /** Where its nanny listens; of several addresses, on the first free one. */
+  /** The nanny's address. If several are given, the first free address is used. */
   nannyListen: string | readonly string[];
 }
 
@@ -303,13 +303,15 @@ interface NanniesOptions {
 }
 
 /**
- * @returns the worst exit code of all workers
- * @throws ListenError if a nanny cannot listen; the others have ended then
+ * Runs each worker under a nanny until all have exited.
+ *
+ * @returns the highest exit code
+ * @throws ListenError if a nanny cannot listen, after stopping the others
  */
 export async function runWithNannies(options: NanniesOptions): Promise<number> {
   const { workers, entry } = options;
-  // A worker that is being started does not hear of that end. It would keep the command alive, and
-  // whoever supervises that would never start the others again.
+  // Stop all nannies when the scheduler shuts down. A worker that is still starting would miss the shutdown
+  // and keep this command alive, so that its supervisor would never restart the other workers.
   const schedulerEnded = new AbortController();
   const onSchedulerEnded = () => schedulerEnded.abort();
   const starts = await Promise.allSettled(

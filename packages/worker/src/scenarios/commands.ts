@@ -1,5 +1,4 @@
-// The words of the text scenarios: each command line becomes one event of the worker core.
-// Runs nothing: scenario.ts plays the events and prints what came of them.
+// Parses the commands of text scenarios into events of the worker core. scenario.ts runs them.
 import {
   type SchedulerToWorker,
   Serialized,

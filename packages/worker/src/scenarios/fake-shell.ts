@@ -1,6 +1,5 @@
-// Stands in for shell, executors, store and peers in the random test of the worker core: does
-// what the outbox says at random times and with random outcomes, and checks that each instruction makes
-// sense where it arrives.
+// Simulates the shell, executors, store and peers for the randomized test of the worker core. It checks
+// that each instruction is valid, and completes it at a random time with a random outcome.
 import { assert, type TaskKey, type WorkerToScheduler } from "@acme/protocol";
 import type { ExecutionId, Outcome, WorkerEvent } from "../core/events.js";
 import type {
@@ -12,7 +11,7 @@ import type {
 } from "../core/outbox.js";
 import { failed, okOutcome } from "./messages.js";
 
-/** A seeded generator: one seed, one run. */
+/** A seeded random number generator, for reproducible runs. */
 export class Random {
   #state: number;
 
@@ -20,7 +19,7 @@ export class Random {
     this.#state = seed >>> 0;
   }
 
-  /** 0 to 1. */
+  /** Returns a number in [0, 1). */
   next(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let mixed = Math.imul(this.#state ^ (this.#state >>> 15), 1 | this.#state);
@@ -51,7 +50,7 @@ interface Running {
 export class FakeShell {
   readonly running = new Map<ExecutionId, Running>();
   readonly store = new Map<TaskKey, "memory" | "spilling" | "disk" | "loading">();
-  /** Values in a file, wherever else they are. */
+  /** The keys that have a spill file, whether or not they are also in memory. */
   readonly filed = new Set<TaskKey>();
   readonly fetches: FetchInstruction[] = [];
   readonly serving: number[] = [];
@@ -67,7 +66,7 @@ export class FakeShell {
     this.#random = random;
   }
 
-  /** Takes over what one step put out. */
+  /** Applies the output of one step. */
   act(out: Outbox): void {
     for (const instruction of out.store) this.#store(instruction);
     for (const instruction of out.exec) this.#exec(instruction);
@@ -150,7 +149,7 @@ export class FakeShell {
     });
   }
 
-  /** Something that shell, executors, store or peers may say next; null: nothing is under way. */
+  /** Returns a random event for work in progress, or null if the chosen kind has none. */
   happen(): WorkerEvent | null {
     const kinds = [
       () => this.#end(),
@@ -163,7 +162,7 @@ export class FakeShell {
     return this.#random.pick(kinds)();
   }
 
-  /** The rest of what is under way, ended well. */
+  /** Completes all work in progress. The remaining executions succeed. */
   *drain(): Generator<WorkerEvent> {
     for (const slot of [...this.lostSlots]) {
       this.lostSlots.delete(slot);
@@ -223,7 +222,7 @@ export class FakeShell {
 
   #stored(): WorkerEvent | null {
     for (const [key, place] of this.store) {
-      // A full disk stops nearly everything: where it is the rule, little else is tested.
+      // Keep spill failures rare, because they pause the worker and would leave little else tested.
       const ok = this.#random.chance(place === "spilling" ? 0.97 : 0.8);
       if (place === "spilling") {
         this.store.set(key, ok ? "disk" : "memory");

@@ -1,5 +1,4 @@
-// Short ways to write the scheduler's messages in tests of the worker core.
-// Must not know scenarios: the defaults are those that most tests need.
+// Helpers that build scheduler messages and events for tests of the worker core.
 
 import { type SchedulerToWorker, Serialized, type WireKey, workerAddress } from "@acme/protocol";
 import type { Outcome, WorkerEvent } from "../core/events.js";
@@ -77,7 +76,7 @@ export function worker(nthreads: number, options: Partial<WorkerCoreOptions> = {
   return newState({ address, serverId: "w", nthreads, memoryLimitBytes: null, ...options });
 }
 
-/** What a worker sees first: its executors are ready and the scheduler knows it. */
+/** Returns the initial events: the executors become ready, and the worker registers. */
 export function begin(nthreads: number, link = 0, acme = true): WorkerEvent[] {
   const ready = Array.from({ length: nthreads }, (_, slot): WorkerEvent => {
     return { type: "executor-ready", slot };
@@ -85,7 +84,7 @@ export function begin(nthreads: number, link = 0, acme = true): WorkerEvent[] {
   return [...ready, { type: "connected", link, acme, heartbeatIntervalMs: 1_000 }];
 }
 
-/** How many tasks are in each state that occurs. */
+/** Counts the tasks by state. */
 export function taskCounts(state: WorkerState): Partial<Record<TaskState, number>> {
   const counts: Partial<Record<TaskState, number>> = {};
   for (const task of state.tasks.values()) counts[task.state] = (counts[task.state] ?? 0) + 1;

@@ -1,5 +1,4 @@
-// What a step put out, as lines of text: for scenarios, so only what matters to a reader.
-// Changes nothing in the outbox, and nothing is parsed again.
+// Formats an outbox as text for scenarios, omitting irrelevant fields.
 import type { WorkerToScheduler } from "@acme/protocol";
 import type { ExecInstruction, Outbox, StoreInstruction } from "../core/outbox.js";
 

@@ -1,5 +1,5 @@
-// Runs a text scenario: prose, then blocks of commands, `----`, and what was recorded. The
-// commands of a block are one batch, so one step. The state is validated after each.
+// Runs a text scenario. Each block has commands, a line `----`, and the expected output; other paragraphs
+// are prose. A block is one step, after which the state is validated.
 import { newOutbox } from "../core/outbox.js";
 import type { WorkerState } from "../core/state.js";
 import { step } from "../core/step.js";
@@ -17,11 +17,10 @@ interface Run {
 }
 
 /**
- * The scenario's text with what really happened below each `----`; equal to the given text when
- * nothing changed.
+ * Returns the scenario with the actual output below each `----`. This equals the input if the scenario
+ * passes.
  *
- * @param text - a scenario
- * @throws Error for an unknown command, ProgramError for a state that does not validate
+ * @throws Error for an unknown command, or ProgramError for an invalid state
  */
 export function rerun(text: string): string {
   const run: Run = { state: null, link: 0, nowMs: 1_000 };

@@ -1,6 +1,5 @@
-// What a worker says of itself: when it registers, to whoever asks, and where others reach it.
-// Reads, sends and judges nothing. Corresponds to _register_with_scheduler and identity of dask's
-// worker.py.
+// Builds a worker's registration message, identity reply and advertised address. Corresponds to
+// _register_with_scheduler and identity in Dask's worker.py.
 import { createRequire } from "node:module";
 import { acmeProtocol } from "@acme/protocol";
 import { view, type WorkerState } from "../core/index.js";
@@ -14,15 +13,15 @@ export interface Self {
   readonly workFolder: string;
 }
 
-/** What dask's schedulers, which know no languages, tell a worker for JavaScript by. */
+/** The resource that identifies a JavaScript worker to Dask's scheduler, which has no notion of languages. */
 const language = "LANG-js";
 
-/** What this worker has of each named resource: those of its command, and its language. */
+/** Returns the configured resources, plus the language resource. */
 export function resourcesOf({ resources, nthreads }: WorkerServerOptions): Map<string, number> {
   return new Map([[language, nthreads], ...Object.entries(resources)]);
 }
 
-/** The `register-worker` request as of now. */
+/** Builds the `register-worker` request from the current state. */
 export function registrationOf(
   { options, ...self }: Self,
   state: WorkerState,
@@ -72,10 +71,10 @@ const require = createRequire(import.meta.url);
 export const packageVersion: string = require("@acme/worker/package.json").version;
 
 /**
- * dask's shape: host and packages.
+ * Returns version information in Dask's format.
  *
- * @param packages - those of a scheduler of dask's, which compares them: nothing of them is used
- *   here, and every client would be warned that they are missing
+ * @param packages - a Dask scheduler's package versions. They are unused here, but are echoed so that
+ *   clients are not warned about missing packages.
  */
 export function workerVersions(packages: unknown = { acme: packageVersion }): object {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
@@ -83,9 +82,10 @@ export function workerVersions(packages: unknown = { acme: packageVersion }): ob
 }
 
 /**
- * @param contact - what the user wants to be advertised; without a port, or with port 0, it gets
- *   the real one
- * @param listening - where the worker listens
+ * Returns the address to advertise.
+ *
+ * @param contact - the user's choice; a missing or zero port is replaced by the actual port
+ * @param listening - the address that the worker listens on
  */
 export function contactAddress(contact: string | undefined, listening: string): string {
   if (contact === undefined) return listening;

@@ -1,12 +1,12 @@
-// Where the worker's log lines go: pino, to stderr, since stdout belongs to the user's program.
-// Also turns the entries of comm into lines.
+// Creates the worker's pino logger, and keeps recent lines for `get_logs`. Logs go to stderr, because
+// stdout belongs to the user's program.
 import { createRequire } from "node:module";
 import { type Logger, type LogRecord, processLogger } from "@acme/runtime";
 import { shellLimits } from "../limits.js";
 
 const require = createRequire(import.meta.url);
 
-/** @param onLog - takes the lines in place of standard error */
+/** @param onLog - if given, receives the records instead of standard error */
 export const makeLogger = (
   name: string,
   level: string,
@@ -14,11 +14,11 @@ export const makeLogger = (
 ): Logger =>
   processLogger(name, level, () => (require("pino") as typeof import("pino")).pino, onLog);
 
-/** The latest lines of a log as dask's workers tell them to who asks: [level, line]. */
+/** The latest log lines, in the [level, line] format of Dask's `get_logs`. */
 export class LatestLines {
   readonly #lines: [level: string, line: string][] = [];
 
-  /** A logger whose lines are remembered too, also those that are too unimportant to be written. */
+  /** Wraps a logger to record all lines except debug, regardless of the log level. */
   of(logger: Logger): Logger {
     const log = (level: Exclude<keyof Logger, "debug">) => {
       return (...line: readonly unknown[]) => {
@@ -43,7 +43,7 @@ export class LatestLines {
     if (this.#lines.length >= 2 * logLines) this.#lines.splice(0, this.#lines.length - logLines);
   }
 
-  /** @param most - all that are remembered if absent */
+  /** @param most - the maximum number of lines; defaults to all that are kept */
   latest(most: number = shellLimits.logLines): [string, string][] {
     return most === 0 ? [] : this.#lines.slice(-Math.min(most, shellLimits.logLines));
   }

@@ -1,5 +1,4 @@
-// What this process may use of the machine it runs on: a folder for values that do not fit in
-// memory. How much each worker gets is decided elsewhere.
+// Chooses the folder for a worker's spilled values.
 import { lstatSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,17 +17,18 @@ export class WorkFolderError extends AcmeError {
   }
 }
 
-/** Where workers keep what does not fit in memory when nobody says where. One per user. */
+/** Returns the default base folder for spilled values, which is separate for each user. */
 export function defaultWorkFolder(): string {
   return join(tmpdir(), `acme-worker-space-${process.getuid?.() ?? "all"}`);
 }
 
 /**
- * Names a folder for this process below `base`, and begins to remove those of dead processes.
+ * Chooses a folder for this process under `base`, and starts deleting the folders of dead processes. If
+ * `base` is the default folder but belongs to another user, the temporary directory is used instead.
  *
- * @param base - made if it does not exist
- * @param kind - first word of the name
- * @returns a path at which nothing is yet; not below the default folder if that is another user's
+ * @param base - created if it does not exist
+ * @param kind - the prefix of the folder's name
+ * @returns a path that does not exist yet
  * @throws WorkFolderError
  */
 export function claimWorkFolder(base: string, kind: "worker" | "cluster"): string {
@@ -44,7 +44,7 @@ export function claimWorkFolder(base: string, kind: "worker" | "cluster"): strin
   return join(folder, nameForProcess(`${prefix}${kind}`));
 }
 
-/** In a folder for all users anybody may have made it first. */
+/** Checks ownership, because any user can create the folder first in a shared temporary directory. */
 function isOwn(folder: string): boolean {
   const found = lstatSync(folder);
   return found.isDirectory() && found.uid === (process.getuid?.() ?? found.uid);

@@ -1,5 +1,5 @@
-// Values to and from other workers, and answers to the scheduler and clients. Decides nothing: what
-// changes something goes through the core, reads are answered at once, and whom to ask is ordered.
+// Serves requests from peers, the scheduler and clients, and fetches values from other workers. Read-only
+// requests are answered directly, and the rest go through the core.
 import type { ParkedReplies, RpcContext, RpcHandler, RpcPool, RpcReply } from "@acme/comm";
 import {
   isAcmeError,
@@ -24,11 +24,11 @@ export type ProfileRequest = Extract<WorkerRequest, { op: "profile" }>;
 interface PeerServerOptions {
   replies: ParkedReplies;
   onEvent: (event: WorkerEvent) => void;
-  /** The same values in a form that any Python peer reads. */
+  /** Converts values to Python's format. */
   forPython: (
     values: ReadonlyMap<TaskKey, StoredValue>,
   ) => Promise<ReadonlyMap<TaskKey, StoredValue>>;
-  /** Puts the values of an `update_data` where the core's `keep` will find them. */
+  /** Passes the values of an `update_data` to the store, pending the core's `keep` instruction. */
   offer: (requestId: number, values: ReadonlyMap<TaskKey, StoredValue>) => void;
   identity: () => object;
   versions: () => object;
@@ -40,7 +40,7 @@ interface PeerServerOptions {
 
 export class PeerServer {
   readonly #options: PeerServerOptions;
-  /** Where requests for data came from: a reply with values will be confirmed, busy will not. */
+  /** Pending `get_data` requests. The peer acknowledges a reply with values, but not a "busy" reply. */
   readonly #asked = new Map<number, { context: RpcContext; isPython: boolean }>();
 
   constructor(options: PeerServerOptions) {
@@ -76,7 +76,7 @@ export class PeerServer {
     }
   }
 
-  /** Answers a parked `get_data`; resolves when the peer has confirmed, or never will. */
+  /** Answers a pending `get_data`. Resolves when the peer acknowledges it or disconnects. */
   async serve(requestId: number, values: ReadonlyMap<TaskKey, StoredValue>): Promise<void> {
     const isPython = this.#asked.get(requestId)?.isPython === true;
     const readable = isPython ? await this.#options.forPython(values) : values;
@@ -88,7 +88,7 @@ export class PeerServer {
     await confirmed;
   }
 
-  /** Through the core, which answers when it can. */
+  /** Passes a request to the core, and waits for its reply. */
   async #park(request: WorkerRequest, context: RpcContext): Promise<RpcReply> {
     const { replies, onEvent, offer } = this.#options;
     const { signal } = context;
@@ -116,7 +116,7 @@ export class PeerServer {
   }
 }
 
-/** Our own peers read all there is, unless they ask on behalf of one that does not. */
+/** Whether to convert values for Python. acme peers need that only when they ask on behalf of a Python peer. */
 function isForPython(
   { serializers }: Extract<WorkerRequest, { op: "get_data" }>,
   { connection }: RpcContext,

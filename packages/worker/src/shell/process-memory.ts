@@ -1,22 +1,23 @@
-// Gives a worker's unused memory back to the system: V8 has to collect it, and malloc has to return it.
-// Left to itself glibc keeps freed memory, and a worker that has spilled looks as full as before. Told to
-// keep none, it takes new pages for every block of 128 KiB or more, which is slow. So a worker starts with
-// the second; where that turns out to cost, it lets malloc keep memory, and trims it now and then.
+// Returns a worker's unused memory to the system, by garbage collection and by trimming malloc.
+//
+// By default glibc keeps freed memory, so spilling would not shrink the worker. If it keeps none, every
+// block of 128 KiB or more needs fresh pages, which is slow. A worker therefore starts by keeping almost
+// none. After many page faults, it lets malloc keep memory and trims it periodically.
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { GarbageWatch, residentBytes } from "../exec/garbage.js";
 import { mallocLimits } from "../limits.js";
 
-/** Says which variables are ours, not the user's: the threshold, or both that and the tunables. */
+/** Marks the malloc variables that acme set, not the user: `threshold`, or `both` with GLIBC_TUNABLES. */
 const ourMark = "ACME_MALLOC_DEFAULT";
 
 /**
- * Has glibc 2.35 and newer ask for huge pages for large blocks, as NumPy does. A new array otherwise costs
- * a page fault for every 4 kB, which takes longer than filling it.
+ * Makes glibc 2.35 and later use huge pages for large blocks, as NumPy does. Otherwise a new array causes a
+ * page fault every 4 kB, which takes longer than filling it.
  */
 const hugePages = "glibc.malloc.hugetlb=1";
 
-/** What a worker process gets in addition to this environment: nothing if the user has tuned malloc. */
+/** Returns the malloc variables to add to a worker's environment. Empty if the user has tuned malloc. */
 export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (own.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
   const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}` };
@@ -28,18 +29,18 @@ export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 export class ProcessMemory extends GarbageWatch {
   readonly #limitBytes: number;
   readonly #keptBytes: number;
-  /** The thresholds of this process are not the user's. */
+  /** Whether malloc's thresholds may be changed, because the user has not set them. */
   readonly #mayTune: boolean;
-  /** Undefined: not needed so far; null: not to be had here. */
+  /** Undefined until first needed, and null if unavailable. */
   #malloc: Malloc | null | undefined;
   #trimmedAtMs = Number.NEGATIVE_INFINITY;
   #trimTookMs = 0;
 
   /**
-   * To be made before any executor: malloc has read its variables by now, and the programs that tasks
-   * start must not inherit them.
+   * Must be called before any executor starts. It removes acme's malloc variables, which malloc has already
+   * read, so that programs started by tasks do not inherit them.
    *
-   * @param limitBytes - memory limit of the process; null: that of the machine
+   * @param limitBytes - the process's memory limit, or null to use the machine's memory
    */
   constructor(limitBytes: number | null, nthreads: number) {
     super(limitBytes ?? undefined);
@@ -56,7 +57,7 @@ export class ProcessMemory extends GarbageWatch {
     delete env[ourMark];
   }
 
-  /** What {@link residentBytes} says after what is free was given back, if it is time for that. */
+  /** Trims free memory if that is due, and returns {@link residentBytes}. */
   measure(): number | null {
     const bytes = residentBytes();
     if (bytes === null) return null;
@@ -81,16 +82,16 @@ export class ProcessMemory extends GarbageWatch {
 }
 
 interface Malloc {
-  /** So much may stay at the end of each thread's heap, and blocks of up to half of it come from there. */
+  /** Sets the trim threshold of each thread's heap to `bytes`, and the mmap threshold to half of that. */
   letKeep(bytes: number): void;
-  /** Gives back all free pages but those ends. */
+  /** Returns free pages to the system, except those at the top of each thread's heap. */
   trim(): void;
 }
 
 const M_TRIM_THRESHOLD = -1;
 const M_MMAP_THRESHOLD = -3;
 
-/** Null with another C library, and without the optional package. */
+/** Returns null without glibc or the optional package `koffi`. */
 function loadMalloc(): Malloc | null {
   if (process.platform !== "linux") return null;
   try {

@@ -1,5 +1,5 @@
-// The worker's connection to its scheduler: registers, then a stream; connects again when it is
-// lost, until it is closed. Numbers the connections; what a loss means, the core decides.
+// The worker's connection to the scheduler. It registers, streams messages, and reconnects until it is
+// closed. Connections are numbered, and the core decides how to react to a loss.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, connect, type OnLog, type Security, Stream } from "@acme/comm";
 import {
@@ -17,39 +17,39 @@ import {
 import type { WorkerEvent } from "../core/events.js";
 import { exitCodes, shellLimits } from "../limits.js";
 
-/** The scheduler answered, but does not want this worker. */
+/** The scheduler refused to register this worker. */
 export class RegistrationError extends AcmeError {
   readonly code = "REGISTRATION_REFUSED";
 }
 
-/** There was no scheduler for as long as the worker was to wait for one. */
+/** No scheduler could be reached within the death timeout. */
 export class SchedulerLostError extends AcmeError {
   readonly code = "SCHEDULER_LOST";
 }
 
-/** What a worker has to know of its scheduler to introduce itself. */
+/** The facts about a scheduler that determine the registration message. */
 export interface SchedulerKind {
-  /** One of ours; dask's takes its own fields and no others. */
+  /** Whether it is an acme scheduler. Dask's scheduler rejects acme's additional fields. */
   readonly isAcme: boolean;
-  /** Versions of the packages of a scheduler of dask's. */
+  /** The package versions of a Dask scheduler. */
   readonly packages: unknown;
 }
 
 interface SchedulerLinkOptions {
   address: string | Promise<string>;
-  /** Says where it is when it has moved. */
+  /** The file from which to read the new address if the scheduler moves. */
   contactFile: string | undefined;
   security?: Security | undefined;
   allocate?: ((bytes: number) => Uint8Array) | undefined;
-  /** How long to look for the scheduler at the start; null: without end. */
+  /** How long to wait for the scheduler at startup, or null to wait forever. */
   deathTimeoutMs: number | null;
-  /** The `register-worker` request as of now. */
+  /** Builds the `register-worker` request from the current state. */
   registration: (scheduler: SchedulerKind) => object;
   onEvent: (event: WorkerEvent) => void;
-  /** After each registration. */
+  /** Called after each registration. */
   onRegistered: () => void;
   onLog: OnLog;
-  /** The scheduler refuses this worker: it cannot go on. */
+  /** Called if the scheduler refuses a reconnection, which is fatal. */
   onRefused: (error: RegistrationError) => void;
 }
 
@@ -60,23 +60,23 @@ export class SchedulerLink {
   #stream: Stream | undefined;
   #link = 0;
   #address = "";
-  /** The scheduler of this link has written in columns, so it reads them; earlier releases do not. */
+  /** Whether the scheduler has sent columnar messages, which shows that it reads them. Older releases do not. */
   #hasColumns = false;
 
   constructor(options: SchedulerLinkOptions) {
     this.#options = options;
   }
 
-  /** Where the scheduler is; empty until that is known. */
+  /** The scheduler's address, or an empty string until it is known. */
   get address(): string {
     return this.#address;
   }
 
   /**
-   * Looks for the scheduler and registers.
+   * Connects to the scheduler and registers, retrying as needed.
    *
-   * @throws RegistrationError, SchedulerLostError after the death timeout, ConnectError if closed
-   *   meanwhile, and what makes every further try pointless
+   * @throws RegistrationError, SchedulerLostError after the death timeout, ConnectError if the link is
+   *   closed meanwhile, or any other error that a retry cannot fix
    */
   async start(): Promise<void> {
     this.#address = await this.#options.address;
@@ -86,7 +86,7 @@ export class SchedulerLink {
     this.#keepAlive = setInterval(beat, shellLimits.keepAliveMs).unref();
   }
 
-  /** @param mayWaitMs - so long may they wait for others to go along with them */
+  /** @param mayWaitMs - how long the messages may be delayed for batching */
   send(messages: readonly WorkerToScheduler[], mayWaitMs: number): void {
     if (messages.length === 0) return;
     const written = this.#hasColumns ? tasksFinished.fold(messages) : messages;
@@ -99,14 +99,17 @@ export class SchedulerLink {
     this.#stream?.connection.abort("the worker registers anew");
   }
 
-  /** A scheduler that is suspended, or whose node is lost, closes no connection when another replaces it. */
+  /**
+   * Reconnects if the contact file has changed. A suspended or unreachable scheduler never closes its
+   * connections.
+   */
   async followIfMoved(): Promise<void> {
     const [address, link] = [this.#address, this.#link];
     await this.#locate();
     if (this.#address !== address && this.#link === link) this.reconnect();
   }
 
-  /** Sends what was pushed, then ends for good. */
+  /** Flushes pending messages and closes the link permanently. */
   async close(reason: string): Promise<void> {
     this.#closed.abort();
     clearInterval(this.#keepAlive);
@@ -146,12 +149,12 @@ export class SchedulerLink {
     try {
       this.#address = readContactFile(contactFile).address;
     } catch (error) {
-      // While there is none, the last address is as good as any.
+      // Keep the last address while the contact file is unreadable.
       if (!isAcmeError(error)) throw error;
     }
   }
 
-  /** An attempt on a lost node or a suspended process lasts long, and is given up when the scheduler has moved. */
+  /** Registers, and starts over if the address changes, since an attempt on an unresponsive scheduler takes long. */
   async #registerUnlessMoved(withinMs: number): Promise<void> {
     const address = this.#address;
     const moved = new AbortController();
@@ -198,7 +201,7 @@ export class SchedulerLink {
     const seconds = reply.get("heartbeat-interval");
     const workers = reply.get("workers");
     const warning = reply.get("warning");
-    // Dask's scheduler always sends one, if only an empty text.
+    // Dask's scheduler always sends this field, even if it is empty.
     if (typeof warning === "string" && warning !== "") this.#log("versions-differ", warning);
     this.#stream = new Stream(connection, {
       onBatch: (batch) => this.#receive(link, batch),
@@ -218,12 +221,12 @@ export class SchedulerLink {
     this.#options.onRegistered();
   }
 
-  /** How long to go on trying is the core's decision, which closes this then. */
+  /** Reconnects indefinitely. The core enforces the timeout by closing this link. */
   async #comeBack(): Promise<void> {
     try {
       await sleep(shellLimits.reconnectMinMs, undefined, { signal: this.#closed.signal });
       await this.#locate();
-      // The core has said that the scheduler is gone, if anybody is to hear it.
+      // Delay the first "waiting" message, because the core already logs the loss.
       await this.#untilRegistered(Number.POSITIVE_INFINITY, shellLimits.stillWaitingMs);
     } catch (error) {
       if (this.#closed.signal.aborted) return;
@@ -264,7 +267,7 @@ export class SchedulerLink {
   }
 }
 
-/** Asks a scheduler of dask's what it will compare; ours needs no question. */
+/** Identifies the scheduler, and asks a Dask scheduler for its package versions. */
 async function kindOf(connection: Connection, timeoutMs: number): Promise<SchedulerKind> {
   if (connection.isAcmePeer) return { isAcme: true, packages: undefined };
   connection.send({ op: "versions", reply: true });
@@ -275,7 +278,7 @@ async function kindOf(connection: Connection, timeoutMs: number): Promise<Schedu
   };
 }
 
-/** Failures that another try may not meet: nobody there yet, or gone in between. */
+/** Whether a failure may be temporary, because the scheduler has not started yet or the connection broke. */
 function mayPass(error: unknown): error is AcmeError {
   return (
     isAcmeError(error, "CONNECT_FAILED") ||
@@ -300,7 +303,7 @@ function accepted(reply: WireValue, address: string): WireMap {
   throw new RegistrationError(`The scheduler at ${address} refused this worker: ${why}`);
 }
 
-/** @throws the error itself if it is a mistake of the program */
+/** Returns the exit code for a startup error. Rethrows errors that indicate a bug. */
 export function exitCodeOf(error: unknown): number {
   if (!isAcmeError(error)) throw error;
   return error.code === "SCHEDULER_LOST" ? exitCodes.schedulerLost : exitCodes.refused;

@@ -1,12 +1,12 @@
-// Measures what a worker uses together with the processes that its tasks start, for display. Spilling
-// and pausing do not go by these numbers: they cannot free the memory of another process.
+// Measures the CPU and memory use of a worker and its tasks' processes, for display only. Spilling and
+// pausing ignore these figures, because they cannot free another process's memory.
 import { ProcessTree, processStat } from "@acme/runtime";
 import { shellLimits } from "../limits.js";
 
 export class UsageMeter {
-  /** How busy all of them were since the measurement before; 100 for one processor. */
+  /** The combined CPU use since the previous measurement, with 100 per core. */
   cpuPercent = 0;
-  /** Real memory of the descendants; what they share after a fork counts once. */
+  /** The memory of the descendants, counting shared pages once. */
   childrenBytes = 0;
   readonly #tree = new ProcessTree(process.pid);
   #treeBytes = 0;
@@ -14,7 +14,7 @@ export class UsageMeter {
   #cpuMs = ownCpuMs();
   #isMeasuring = false;
 
-  /** Renews the numbers in the background, if they are old enough. */
+  /** Updates the figures in the background if they are stale. */
   refresh(): void {
     if (this.#isMeasuring || performance.now() - this.#atMs < shellLimits.processorMs) return;
     this.#isMeasuring = true;
@@ -26,7 +26,7 @@ export class UsageMeter {
   async #measure(): Promise<void> {
     const cpuMs = ownCpuMs() + (await this.#tree.descendantsCpuMs());
     const passedMs = performance.now() - this.#atMs;
-    // The time of a process is lost if it ends after its parent.
+    // The total can decrease, because the CPU time of a process that outlives its parent is lost.
     this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / passedMs));
     this.#cpuMs = cpuMs;
     this.#atMs += passedMs;
@@ -39,7 +39,7 @@ export class UsageMeter {
   }
 }
 
-/** On Linux with the children that have ended. */
+/** Returns this process's CPU time. On Linux, this includes children that have exited. */
 function ownCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return processStat(process.pid)?.cpuMs ?? (user + system) / 1_000;

@@ -1,45 +1,44 @@
-// How to run one worker, and what a nanny and the process of its worker tell each other. Plain data:
-// where it comes from (flags, configuration, a cluster) is left to others.
+// A worker's options, and the messages between a nanny and its worker process.
 import type { Security } from "@acme/comm";
 import type { LogRecord } from "@acme/runtime";
 
 export interface WorkerServerOptions {
-  /** Address of the scheduler. What is told it later gets all else ready meanwhile. */
+  /** The scheduler's address. With a promise, the worker starts up while the address is pending. */
   scheduler: string | Promise<string>;
-  /** Contact file that says where the scheduler is once it has moved. */
+  /** The file from which to read the new address if the scheduler moves. */
   contactFile?: string | undefined;
-  /** Address to listen on for peers; port 0 takes a free one. Of several, the first free one. */
+  /** The address for peers, where port 0 picks a free port. If several are given, the first free address is used. */
   listen: string | readonly string[];
   /** Advertised to scheduler and peers instead of the address listened on. */
   contactAddress?: string | undefined;
-  /** Shown to people; unique among the workers of a scheduler. */
+  /** The display name, which must be unique within the cluster. */
   name: string;
-  /** Slots for tasks. */
+  /** The number of task slots. */
   nthreads: number;
-  /** Null: no limit; nothing is spilled and nothing pauses. */
+  /** Null for no limit, which disables spilling and memory pauses. */
   memoryLimitBytes: number | null;
-  /** Folder below which the worker makes its own, which is removed when it ends. */
+  /** The parent of the worker's own folder. That folder is deleted when the worker exits. */
   localDirectory: string;
-  /** What this worker has of each named resource. */
+  /** The total amount of each named resource. */
   resources: Readonly<Record<string, number>>;
-  /** GPUs that its tasks may see, as CUDA names them; undefined: nothing is said about any. */
+  /** The CUDA names of the GPUs that tasks may use. If undefined, GPU visibility is left unchanged. */
   gpus?: readonly string[] | undefined;
   /** Address of the nanny that watches this worker, if any. */
   nanny: string | null;
   security?: Security | undefined;
   /**
-   * Give up when there is no scheduler for this long. Null: at the start it waits without end,
-   * as dask's worker does; once it was registered, as long as the core's limit says.
+   * How long to wait for a scheduler before exiting. If null, the worker waits forever at startup, as in
+   * Dask, and for `workerLimits.reconnectMs` after losing the connection.
    */
   deathTimeoutMs?: number | null | undefined;
-  /** The death timeout begins again as long as tasks are running. */
+  /** Whether to extend the death timeout while tasks are running. */
   finishesTasks?: boolean | undefined;
-  /** After SIGTERM: for running tasks to end and values to be handed over. */
+  /** The grace period after SIGTERM, for finishing tasks and handing over values. */
   leaveGraceMs?: number | undefined;
-  /** The same once the process that started this one is gone; 0: it ends without a goodbye. */
+  /** The grace period after the parent process has died. With 0, the worker exits without notifying the scheduler. */
   orphanGraceMs?: number | undefined;
   logLevel: "debug" | "info" | "warn" | "error" | "silent";
-  /** Lines of its log go to the nanny in place of standard error. */
+  /** Whether to send log records to the nanny instead of standard error. */
   tellsLog?: boolean | undefined;
   /** Check the whole state after every step; slow. */
   validate?: boolean | undefined;
@@ -48,27 +47,27 @@ export interface WorkerServerOptions {
 /** From the nanny to its child. */
 export type ToWorkerProcess =
   | { type: "start"; options: Omit<WorkerServerOptions, "scheduler"> }
-  /** Where the scheduler is: a worker gets ready while that comes into being. */
+  /** The scheduler's address, sent separately so that both can start in parallel. */
   | { type: "scheduler"; address: string }
-  /** In place of SIGTERM, which the worker takes for a signal to the whole job. */
+  /** Asks the worker to leave. SIGTERM is not used, because the worker treats it as a signal to the whole job. */
   | { type: "leave" }
   /** The job is near its time limit: start no more tasks, and exit when the running ones have ended. */
   | { type: "finish" }
   | { type: "standby"; isOn: boolean }
-  /** One of its own processes takes too much memory and is about to be ended. */
+  /** The nanny is about to kill one of the worker's descendants for its memory use. */
   | { type: "ends-for-memory"; pid: number };
 
 /** From the child to its nanny. */
 export type FromWorkerProcess =
-  /** Each time: also when it found the scheduler again. */
+  /** Sent after every registration, including reconnections. */
   | { type: "registered" }
-  /** Once: it can run tasks. */
+  /** Sent once, when the worker can first run tasks. */
   | { type: "ready" }
-  /** Just before it exits, if that is why. */
+  /** Sent just before the worker exits because the scheduler has shut down. */
   | { type: "scheduler-ended" }
-  /** If it was told to tell. */
+  /** Sent only with the option `tellsLog`. */
   | { type: "log"; record: LogRecord }
-  /** Programs of its tasks need this long to stop. */
+  /** The programs started by tasks need this long to stop. */
   | { type: "cleans-up"; ms: number }
-  /** An executor hangs in native code: only the end of the whole process helps. */
+  /** The process must be killed, for example because an executor hangs in native code. */
   | { type: "stuck"; reason: string };

@@ -1,5 +1,5 @@
-// Entry of the process in which a nanny runs one worker. Takes its options over the channel to
-// the nanny, tells it of each registration, and ends with the exit code of the worker.
+// The entry point of a worker process under a nanny. It receives its options over IPC, reports each
+// registration, and exits with the worker's exit code.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { timeLimitWarning } from "@acme/runtime/values";
 import { endsForMemory } from "../exec/process-executor.js";
@@ -9,13 +9,13 @@ import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./
 
 import { startWorker } from "./worker-server.js";
 
-/** @param then - when it is on its way, or there is nobody to tell */
+/** @param then - called once the message is sent, or immediately if the nanny has disconnected */
 const tell = (message: FromWorkerProcess, then = () => {}): void => {
   if (process.connected) process.send?.(message, () => then());
   else then();
 };
 
-// Before there is a worker there is nothing to hand over.
+// Until the worker has started there is nothing to hand over, so leaving just exits.
 let leave: (graceMs: number, reason: string) => void = () => process.exit(exitCodes.asked);
 let signalled: (name: string) => void = () => {};
 let isOnStandby = false;
@@ -29,7 +29,7 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   leaveGraceMs = options.leaveGraceMs ?? leaveGraceMs;
   orphanGraceMs = options.orphanGraceMs ?? orphanGraceMs;
   leaveLostFolder(options.name);
-  // Before anything that would look for them is loaded.
+  // Set this before any library that reads it is loaded.
   if (options.gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = options.gpus.join(",");
   try {
     const hooks = {
@@ -56,18 +56,18 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   }
 }
 
-// Options of node that only executors need, which take them from there.
+// The arguments are Node options for the executors, which inherit them from `execArgv`.
 process.execArgv.push(...process.argv.splice(2));
-// What tasks print goes there. Its reader may leave, and a disk may be full: no reason to lose them.
+// Task output goes to stderr. A closed pipe or a full disk must not kill the tasks.
 process.stderr.on("error", () => {});
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const) {
   process.on(signal, () => {
     signalled(signal);
-    // Batch systems send the others to the whole job; the nanny has them too, and decides.
+    // Batch systems send the other signals to the whole job, so the nanny receives and handles them.
     if (signal === "SIGTERM" || signal === "SIGINT") leave(leaveGraceMs, signal);
   });
 }
-// The nanny is gone, and with it whoever would restart or stop this process.
+// Exit if the nanny dies, since nothing else would stop or restart this process.
 process.once("disconnect", () => {
   if (orphanGraceMs === 0) process.exit(exitCodes.asked);
   leave(orphanGraceMs, "its nanny is gone");

@@ -1,5 +1,5 @@
-// A running worker: its core, executors, store, connection to the scheduler and server for peers.
-// Carries out outboxes and posts events; decides nothing. Uses no signals and no process exit.
+// The worker's shell. It connects the core to the executors, the store, the scheduler and peers, by posting
+// events and carrying out each outbox. Signals and process exit are left to the caller.
 import { randomUUID } from "node:crypto";
 import {
   type CommLogEntry,
@@ -30,7 +30,7 @@ import { SchedulerLink } from "./scheduler-link.js";
 import { UsageMeter } from "./usage-meter.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
-/** Why a worker ended; `exitCode` 0 means that it was asked to. */
+/** Why a worker shut down. Exit code 0 means that the shutdown was requested. */
 export type WorkerEnd = Pick<core.Left, "exitCode" | "message" | "schedulerEnded">;
 
 /** A worker that is registered with its scheduler. */
@@ -38,34 +38,35 @@ export interface WorkerServer {
   readonly address: string;
   readonly name: string;
   readonly ended: Promise<WorkerEnd>;
-  /** Finishes or hands over what it has within this time, then ends. */
+  /** Finishes or hands over its work within `graceMs`, and then shuts down. */
   leave(graceMs: number, reason: string): void;
-  /** This process got a signal, and so may those of its tasks: what they give now does not count. */
+  /** Records a signal. Tasks' child processes may have received it too, so their results are not trusted. */
   signalled(name: string): void;
   /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
   setStandby(isOn: boolean): void;
 }
 
 export interface WorkerHooks {
-  /** An executor hangs in native code, or tasks keep too many files open: only the end of the process helps. */
+  /** Called if the process must be killed, because an executor hangs or tasks keep too many files open. */
   onStuck?: ((reason: string) => void) | undefined;
-  /** A cancelled task needs this long to stop its programs. */
+  /** Called when a cancelled task needs `ms` to stop its programs. */
   onCleanUp?: ((ms: number) => void) | undefined;
-  /** After each registration: the first, and those after the connection was lost. */
+  /** Called after every registration, including reconnections. */
   onRegistered?: (() => void) | undefined;
-  /** Once: an executor can run tasks. Usually a moment after the registration. */
+  /** Called once when the first executor is ready, usually just after registration. */
   onReady?: (() => void) | undefined;
-  /** Takes the lines of its log in place of standard error. */
+  /** Receives the log records instead of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
-  /** Ends a worker that is still waiting for its scheduler; `startWorker` rejects then. */
+  /** Stops a worker that is still waiting for its scheduler, which makes `startWorker` reject. */
   signal?: AbortSignal | undefined;
 }
 
 /**
- * Starts a worker in this process and registers it. Waits for a scheduler that is not there yet.
+ * Starts a worker in this process and registers it, waiting for the scheduler if necessary. On failure, all
+ * resources are closed.
  *
  * @throws SchedulerLostError after the death timeout, RegistrationError if the scheduler refuses,
- *   ListenError, WorkFolderError, ConnectError if the signal ended it. Nothing stays open then
+ *   ListenError, WorkFolderError, or ConnectError if the signal aborts
  * @example
  * ```ts
  * const worker = await startWorker(options);
@@ -112,7 +113,7 @@ class RunningWorker implements WorkerServer {
   #isOnStandby = false;
   #memoryProbe: NodeJS.Timeout | undefined;
   readonly #usage = new UsageMeter();
-  /** What a scheduler of dask's compares. */
+  /** A Dask scheduler's package versions, which the worker echoes. */
   #comparedPackages: unknown;
   #ending = false;
   #isReady = false;
@@ -163,14 +164,14 @@ class RunningWorker implements WorkerServer {
     this.#logger.info({ address: this.address, scheduler: this.#link.address }, "registered");
   }
 
-  /** The start failed: closes what was opened. */
+  /** Releases resources after a failed start. */
   giveUp(error: unknown): Promise<void> {
     return this.#shutDown({ exitCode: exitCodes.mistake, message: String(error) });
   }
 
   readonly #post = (event: core.WorkerEvent): void => this.#loop.post(event);
 
-  /** Arguments of tasks stay in no store, but their memory is garbage once the tasks have ended. */
+  /** Allocates a receive buffer and counts it for garbage collection, because task arguments bypass the store. */
   readonly #allocate = (bytes: number): Uint8Array => {
     this.#memory.moved(bytes);
     return allocateShared(bytes);
@@ -216,7 +217,7 @@ class RunningWorker implements WorkerServer {
     return this.#listener.address;
   }
 
-  /** Of this thread, which dask calls the server's, no samples are taken. */
+  /** Returns the tasks' profile. Dask's `server` profile is empty, because the control thread is not sampled. */
   #profile({ start, stop, key: functionName, server }: ProfileRequest): Promise<object> {
     const startMs = (start ?? 0) * 1000;
     const stopMs = server === true ? startMs : (stop ?? Number.POSITIVE_INFINITY) * 1000;
@@ -296,7 +297,7 @@ class RunningWorker implements WorkerServer {
     });
   }
 
-  /** A fetch from a peer that is gone need not wait for its time to be up. */
+  /** Posts a scheduler event. Connections to a removed worker are closed, so that fetches fail without a timeout. */
   #hear(event: core.WorkerEvent): void {
     if (event.type === "scheduler-messages") {
       for (const message of event.messages) {
@@ -313,7 +314,7 @@ class RunningWorker implements WorkerServer {
     return out;
   }
 
-  /** The store first: what is executed or sent must find its values there. */
+  /** Carries out an outbox. The store goes first, because executions and messages need its values. */
   #act(out: core.Outbox, events: readonly core.WorkerEvent[]): void {
     for (const { level, message, fields } of out.log) this.#logger[level](fields ?? {}, message);
     this.#store.apply(out.store);
@@ -390,7 +391,7 @@ class RunningWorker implements WorkerServer {
     clearInterval(this.#memoryProbe);
     this.#replies.rejectAll(message);
     this.#loop?.stop();
-    // First, since a nanny waits only for programs that it knows to be cleaning up.
+    // Close the executors first, so that the nanny learns in time of programs that need to clean up.
     const executorsClosed = this.#executors?.close();
     await this.#link?.close(message);
     await this.#listener?.close();
@@ -403,5 +404,5 @@ class RunningWorker implements WorkerServer {
   }
 }
 
-/** Shared between threads: a view of it can be handed to an executor as it is. */
+/** Allocates shared memory, which executor threads can read without a copy. */
 const allocateShared = (bytes: number): Uint8Array => new Uint8Array(new SharedArrayBuffer(bytes));

@@ -1,6 +1,6 @@
-// Spilled values on disk: one file for each, in dask's framing, in a folder that belongs to one worker
-// process and is removed with it. Each call of the file system is a trip to another thread, which costs
-// more than the bytes of most values: so there are few of them.
+// Stores spilled values, one file each in Dask's framing, in a folder that is deleted with its worker. File
+// system calls are kept to a minimum, because the trip to the thread pool costs more than the I/O for most
+// values.
 
 import * as fs from "node:fs";
 import { mkdir, rm, unlink } from "node:fs/promises";
@@ -20,13 +20,13 @@ import { isOutOfSpace } from "@acme/runtime/files";
 import { isOutOfFiles } from "../exec/garbage.js";
 import { storeLimits } from "../limits.js";
 
-// With descriptors: V8 throws away what it has compiled for a FileHandle at each collection of garbage.
+// Use raw descriptors, because V8 discards optimized FileHandle code at every garbage collection.
 const open = promisify(fs.open);
 const read = promisify(fs.read);
 const writev = promisify(fs.writev);
 const close = promisify(fs.close);
 
-/** A value as bytes that nobody here opens. */
+/** A serialized value, which the store never decodes. */
 export type StoredValue = Serialized | Pickled;
 
 /** A value could not be written to or read from the spill folder. */
@@ -50,7 +50,7 @@ function remedy(action: "write" | "read", cause: unknown): string {
     : "Check the folder's permissions, or start the worker with another --local-directory.";
 }
 
-/** Where a spilled value lies. */
+/** The location and size of a spill file. */
 export interface SpillFile {
   readonly path: string;
   readonly bytes: number;
@@ -64,7 +64,7 @@ export class SpillFiles {
     this.folder = folder;
   }
 
-  /** @throws SpillError; nothing is left behind then */
+  /** @throws SpillError, after deleting any partial file */
   async write(value: StoredValue): Promise<SpillFile> {
     this.#last += 1;
     const path = join(this.folder, `${this.#last}.value`);
@@ -74,7 +74,7 @@ export class SpillFiles {
       const descriptor = await this.#create(path);
       return { path, bytes: await writeParts(descriptor, parts).finally(() => close(descriptor)) };
     } catch (cause) {
-      // What matters is why it could not be written, not why nothing can be removed.
+      // Ignore cleanup errors, which would hide the write error.
       await unlink(path).catch(() => {});
       throw new SpillError("write", path, cause);
     }
@@ -98,7 +98,7 @@ export class SpillFiles {
     return rm(this.folder, { recursive: true, force: true });
   }
 
-  /** The folder is missing at first, and after somebody has cleaned the disk. */
+  /** Creates a file. The folder is created on first use, and again if a cleanup job has deleted it. */
   async #create(path: string): Promise<number> {
     try {
       return await openWhenFree(path, "wx");
@@ -114,7 +114,10 @@ function throwUnlessMissing(error: unknown): void {
   if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
 }
 
-/** That a task holds all descriptors for a moment is no reason to give up a value, or the disk. */
+/**
+ * Opens a file, retrying while descriptors are exhausted. A brief shortage must not lose a value or block
+ * spilling.
+ */
 async function openWhenFree(path: string, flags: "r" | "wx"): Promise<number> {
   const untilMs = performance.now() + storeLimits.openMs;
   for (;;) {
@@ -127,7 +130,7 @@ async function openWhenFree(path: string, flags: "r" | "wx"): Promise<number> {
   }
 }
 
-/** A disk that runs full takes a part, and fails at the next call. @returns how many bytes they have */
+/** Writes all parts and returns their size. A nearly full disk accepts a short write, and fails on the next. */
 async function writeParts(descriptor: number, parts: readonly Uint8Array[]): Promise<number> {
   const bytes = parts.reduce((sum, { byteLength }) => sum + byteLength, 0);
   for (let written = 0; written < bytes; ) {
@@ -137,7 +140,7 @@ async function writeParts(descriptor: number, parts: readonly Uint8Array[]): Pro
   return bytes;
 }
 
-/** Views of the bytes from `start` up to `end`, counted through all parts. */
+/** Returns views of the range from `start` to `end` in the concatenated parts. */
 function between(parts: readonly Uint8Array[], start: number, end: number): Uint8Array[] {
   const views: Uint8Array[] = [];
   let at = 0;
@@ -149,10 +152,10 @@ function between(parts: readonly Uint8Array[], start: number, end: number): Uint
   return views;
 }
 
-/** One for each read that was under way at the same time. */
+/** A pool of read buffers, with one for each concurrent read. */
 const freeChunks: Uint8Array[] = [];
 
-/** Large frames are read to where they stay: a copy would count against the memory limit. */
+/** Reads a value. Large frames go directly into their final buffers, to avoid the memory cost of a copy. */
 async function readValue(descriptor: number, bytes: number): Promise<StoredValue> {
   let value: unknown;
   const parser = new FrameParser({

@@ -1,13 +1,12 @@
-// The values a worker holds, as frames: in memory, or on disk. Carries out the core's ordered
-// list of instructions; when to spill or drop, the core has decided. Values that just arrived wait here
-// under the number of their source until an instruction keeps them.
+// Holds a worker's serialized values in memory and on disk, following the core's instructions in order. New
+// values are staged under the id of their source until a `keep` instruction stores them.
 import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
 import type { StoreInstruction, ValueSource } from "../core/outbox.js";
 import { storeLimits } from "../limits.js";
 import { type SpillFile, SpillFiles, type StoredValue } from "./spill-files.js";
 
-/** A value, in memory or in a file or, since it never changes, in both. */
+/** A stored value. Values are immutable, so one can be both in memory and in a file. */
 interface Entry {
   readonly key: TaskKey;
   value: StoredValue | null;
@@ -17,12 +16,12 @@ interface Entry {
 interface ValueStoreOptions {
   /** Folder for spilled values; made when first needed, removed by `close`. */
   spillFolder: string;
-  /** The value of an execution that ended well; asked once. */
+  /** Takes the result of a successful execution. Called once per execution. */
   takeResult: (executionId: number) => StoredValue | undefined;
   onEvent: (event: WorkerEvent) => void;
   /** Answer a `get_data` with these values; resolves when the peer has confirmed or is gone. */
   serve: (requestId: number, values: ReadonlyMap<TaskKey, StoredValue>) => Promise<void>;
-  /** Values of this size came into memory, or left it. */
+  /** Called when a value enters or leaves memory. */
   onMoved?: ((bytes: number) => void) | undefined;
   onProblem: (error: Error) => void;
 }
@@ -34,7 +33,7 @@ export class ValueStore {
   readonly #files: SpillFiles;
   readonly #spills = new DiskQueue((entry: Entry) => this.#spill(entry));
   readonly #loads = new DiskQueue((entry: Entry) => this.#load(entry));
-  /** A file that cannot be removed now goes with its folder. */
+  /** A file whose deletion fails is removed later with the folder. */
   readonly #removals = new DiskQueue((file: SpillFile) =>
     this.#files.remove(file).catch(this.#options.onProblem),
   );
@@ -49,12 +48,12 @@ export class ValueStore {
     return this.#entries.get(key)?.value ?? undefined;
   }
 
-  /** Puts values where a `keep` of this source will find them. */
+  /** Stages values for a later `keep` instruction. */
   offer(source: ValueSource, id: number, values: ReadonlyMap<TaskKey, StoredValue>): void {
     this.#arrived.set(`${source}:${id}`, values);
   }
 
-  /** What no instruction kept is forgotten; called after the step that saw the event. */
+  /** Discards a source's staged values. Called after the step that handled their event. */
   forgetUnkept(source: ValueSource, id: number): void {
     this.#arrived.delete(`${source}:${id}`);
   }
@@ -73,7 +72,7 @@ export class ValueStore {
 
   /** Forgets everything and removes the spill folder. */
   async close(): Promise<void> {
-    // One by one: node would begin with all files of the folder at once.
+    // Delete through the queue, because a recursive `rm` would start on all files at once.
     for (const { file } of this.#entries.values()) if (file !== null) this.#removals.add(file);
     this.#entries.clear();
     this.#arrived.clear();
@@ -87,7 +86,7 @@ export class ValueStore {
     if (entry !== undefined) queue.add(entry);
   }
 
-  /** Its key may have another value by now, which must hear nothing of this one. */
+  /** Compares by identity, because the key may have a new value that must not get this entry's events. */
   #isDropped(entry: Entry): boolean {
     return this.#entries.get(entry.key) !== entry;
   }
@@ -169,8 +168,8 @@ export class ValueStore {
 }
 
 /**
- * Works on a few items at a time: one task may need all files there are, and each that is begun takes
- * memory and a descriptor. No more wait than there are values.
+ * Limits concurrent file operations, each of which takes memory and a descriptor. A single task may need
+ * every spilled value. The queue's length is bounded by the number of values.
  */
 class DiskQueue<Item> {
   readonly #work: (item: Item) => Promise<void>;
@@ -188,7 +187,7 @@ class DiskQueue<Item> {
     if (this.#lanes < storeLimits.filesAtOnce) void this.#runLane();
   }
 
-  /** Resolves when nothing waits or is under way; for one caller. */
+  /** Resolves when the queue is idle. Supports only one caller at a time. */
   done(): Promise<void> {
     return new Promise((resolve) => {
       if (this.#lanes === 0) resolve();

@@ -1,6 +1,5 @@
-// Tells whether a signal to the whole job may have cut a task short. Batch systems signal every
-// process of a job, one after the other, and a program may answer with exit code 0 and half a result.
-// Knows nothing of what becomes of such a task.
+// Detects whether a signal to the whole job may have interrupted a task. Batch systems signal each process
+// of a job in turn, and a program may then exit with code 0 and a partial result.
 
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,12 +14,12 @@ export class JobSignals {
   #own: JobSignal | null = null;
   #childFaults = childFaults();
 
-  /** @param askWorker - asks for the worker's latest signal, which comes to `answered` */
+  /** @param askWorker - requests the worker's latest signal; the reply must be passed to `answered` */
   constructor(askWorker: () => void) {
     this.#askWorker = askWorker;
   }
 
-  /** This executor is a process, and got a signal that the task's own listeners get too. */
+  /** Records a signal received by this executor process, which the task's own listeners also see. */
   received(name: string): void {
     this.#own = { name, atMs: Date.now() };
   }
@@ -30,10 +29,10 @@ export class JobSignals {
   }
 
   /**
-   * The name of a signal that may have reached the task or its processes. No promise for the usual
-   * task, which has no child process and sees no signals in its thread.
+   * Returns the name of a signal that may have reached the task or its child processes. Returns
+   * synchronously in the usual case of a task without children.
    *
-   * @param elapsedMs - since the task began
+   * @param elapsedMs - the time since the task began
    */
   during(elapsedMs: number): Promise<string | undefined> | string | undefined {
     if (elapsedMs < signalLimits.childMs && this.#own === null) return undefined;
@@ -48,7 +47,7 @@ export class JobSignals {
     return this.#ask(hasChildEnded ? elapsedMs : 0).then(nameOf);
   }
 
-  /** The child may have got its signal first, so the worker is given time to get its own. */
+  /** Asks the worker after a short wait, because the child may have been signalled before the worker. */
   async #ask(elapsedMs: number): Promise<JobSignal | null> {
     const waitMs = Math.min(elapsedMs * signalLimits.waitShare, signalLimits.spreadMs);
     if (waitMs >= 1) await sleep(waitMs);
@@ -59,13 +58,13 @@ export class JobSignals {
   }
 }
 
-/** `cminflt` of proc(5): it grows with every child that has ended, however that was started. */
+/** Reads `cminflt` (see proc(5)), which increases whenever a child exits, however it was started. */
 function childFaults(): string | undefined {
   const stat = readProc("stat");
   return stat?.slice(stat.lastIndexOf(")") + 2).split(" ")[8];
 }
 
-/** Undefined without /proc; then the worker is always asked. */
+/** Returns undefined without /proc, in which case the worker is always asked. */
 function readProc(name: string): string | undefined {
   return orElse(() => readFileSync(`/proc/thread-self/${name}`, "utf8"), undefined);
 }

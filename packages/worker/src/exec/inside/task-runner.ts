@@ -1,6 +1,5 @@
-// Runs tasks one after the other inside an executor, thread or child process alike. The one place
-// where user code is called, and what that code may ask about the task it runs in. Knows neither
-// what carries its messages nor the scheduler.
+// Runs tasks sequentially inside an executor thread or process. This is where user code is called, and it
+// implements the `RunningTask` interface for that code.
 
 import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
@@ -32,49 +31,49 @@ import {
   typename,
 } from "./task-values.js";
 
-/** What a runner needs from the thread or process around it. */
+/** The services that a runner needs from its thread or process. */
 export interface RunnerPort {
   readonly workerAddress: string;
   readonly slotBytes: number;
   readonly limits: Pick<ExecLimits, "yieldMs" | "quickMs" | "ringLaterMs" | "shortMs">;
-  /** False: the run of this cell was taken back. */
+  /** Marks an execution as started. Returns false if it has been retracted. */
   claim(cell: number): boolean;
-  /** True once the control thread wants the run of this cell stopped. */
+  /** Whether the control thread has cancelled the execution. */
   isCancelled(cell: number): boolean;
-  /** The run of a cell begins a call of a map; only threads can tell that at no cost. */
+  /** Publishes the index of the current map call. Only threads implement this, where it is free. */
   beginCall?(cell: number, index: number): void;
-  /** A task has let go of so many bytes. */
+  /** Reports that a task has released this many bytes. */
   dropped?(bytes: number): void;
-  /** How the run of a cell ended; told with the next `ring` at the latest. */
+  /** Records an execution's outcome. It is delivered by the next `ring` at the latest. */
   ended(report: Report, cell: number): void;
-  /** Tells the control thread of what ended. */
+  /** Notifies the control thread of finished executions. */
   ring(): void;
-  /** Tells at once, in one message. */
+  /** Sends reports immediately, in one message. */
   tell(...reports: Report[]): void;
-  /** The same with the end of the run of a cell among them, if that is not -1. */
+  /** Like `tell`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
   tellEnd(cell: number, ...reports: Report[]): void;
 }
 
-/** A function, and how long its calls take by experience. */
+/** A serialized function and the duration of its last call. */
 interface Template {
   readonly frames: readonly Uint8Array[];
   expectedMs: number;
 }
 
-/** A run from its arrival to its end. */
+/** A queued or running execution. */
 interface Execution {
   readonly command: RunCommand;
   readonly inputs: readonly Input[];
-  /** Made for code that asks for it. */
+  /** Created on first access. */
   current?: RunningTask;
   controller?: AbortController;
   startMs: number;
-  /** What its function is called with, once that is known. */
+  /** The function's arguments, once they are decoded. */
   args: readonly unknown[] | undefined;
   cancelled: boolean;
-  /** Its function was called. */
+  /** Whether the function has been called. */
   called: boolean;
-  /** Its end was reported; whatever it still does is not. */
+  /** Whether an outcome has been reported. Any later outcome is ignored. */
   ended: boolean;
 }
 
@@ -88,15 +87,15 @@ export class TaskRunner {
   readonly #templates = new Map<number, Template>();
   readonly #queue: Execution[] = [];
   #running: Execution | undefined;
-  /** Tasks that asked for the cluster which runs them. */
+  /** Callbacks waiting for the cluster's contact details. */
   #askers: ((contact: ClusterContact) => void)[] = [];
   #contact: ClusterContact | undefined;
   #draining = false;
-  /** No run is started any more. */
+  /** Whether the executor is unusable and must start no more executions. */
   #isSpoilt = false;
-  /** A task has seceded: the slot takes back what it has handed over, and says when there is more. */
+  /** Set from when a task secedes until `rejoin`. Meanwhile the slot takes back the queued executions. */
   #isAway = false;
-  /** What tasks have opened and only the end of this executor would close. */
+  /** The number of resources that tasks have left open, which only exiting would close. */
   #held = 0;
   /** Processes that outlive the tasks which started them. */
   readonly #kept = new Set<{ readonly end: () => unknown; readonly ms: number }>();
@@ -113,7 +112,7 @@ export class TaskRunner {
     });
   }
 
-  /** Takes a batch of commands; runs in it start at once if nothing is under way. */
+  /** Handles a batch of commands, and starts running tasks if the runner is idle. */
   receive(batch: Batch): void {
     this.#clockMs = Date.now() - performance.now();
     const inputs: Input[] = [];
@@ -121,7 +120,7 @@ export class TaskRunner {
     if (!this.#draining) void this.#drain();
   }
 
-  /** An error that no task caught: it belongs to the one that runs; the executor is spoilt. */
+  /** Handles an uncaught error by failing the running task, if any, and marking the executor for replacement. */
   uncaught(error: unknown): void {
     const execution = this.#running;
     if (execution === undefined) {
@@ -162,7 +161,7 @@ export class TaskRunner {
         this.#running.controller?.abort();
         return;
       case "cluster":
-        // What TLS makes of certificates is kept for as long as they are the same object.
+        // Keep the old object if it is equal, because TLS contexts are cached by object identity.
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
         for (const tell of this.#askers.splice(0)) tell(this.#contact as ClusterContact);
         return;
@@ -222,13 +221,13 @@ export class TaskRunner {
   #ended(report: Report, cell: number): void {
     if (!this.#isAway) this.#port.ended(report, cell);
     else if (this.#held > 0) this.#spoil(report, cell);
-    // In its cell the end would be seen before the report that it has seceded.
+    // Send a message, because a result in the cell could be seen before the `seceded` report.
     else this.#port.tellEnd(cell, report);
   }
 
-  // Each ring wakes the control thread and becomes a message to the scheduler: too much for each of
-  // many quick tasks. Should one of them take long all the same, the control thread looks by
-  // itself.
+  // Notifies the control thread of results before starting a task, unless the task should be quick. Each
+  // notification causes a message to the scheduler, which is too costly per quick task. If the task turns
+  // out slow, the control thread polls.
   #ringBefore(command: RunCommand, nowMs: number): void {
     const { quickMs, ringLaterMs, shortMs } = this.#port.limits;
     const expectedMs = this.#templates.get(command.template)?.expectedMs ?? 0;
@@ -244,14 +243,14 @@ export class TaskRunner {
     this.#port.ring();
   }
 
-  /** @returns undefined: its end has been told */
+  /** Converts an exception to a report. Returns undefined if the outcome has already been sent. */
   #threw(execution: Execution, error: unknown): Report | undefined {
     const isOutdated =
       isAcmeError(error, "MODULE_OUTDATED") && !execution.called && !execution.ended;
     if (!isOutdated) return this.#failure(execution, error);
     const { executionId, cell } = execution.command;
-    // Modules cannot be unloaded: a new executor runs the task, with the modules as they are now.
-    // Results that nobody was told of yet would be lost with this one.
+    // Modules cannot be unloaded, so a new executor must run the task. Flush pending results first, or they
+    // would be lost with this executor.
     this.#port.ring();
     this.#spoil(this.#end(execution, { type: "outdated", executionId }), cell);
     return undefined;
@@ -261,7 +260,8 @@ export class TaskRunner {
     const { command, inputs } = execution;
     const { executionId, template: number, key } = command;
     const values = inputs.length === 0 ? noValues : await decodeInputs(inputs);
-    // Each task pays for its copies, so they count as its time; a function is loaded only once.
+    // Count input decoding as task time, since every task pays for it. Loading the function is a one-time
+    // cost.
     const inputsMs = inputs.length === 0 ? 0 : this.#nowMs() - execution.startMs;
     const resolveRef = (name: string) => inputOf(values, name, key);
     const prepared =
@@ -324,7 +324,7 @@ export class TaskRunner {
     };
   }
 
-  /** The task is over; gives what is to be told of it. */
+  /** Marks an execution as ended and returns its report, which is `aborted` if it was cancelled. */
   #end(execution: Execution, report: Report): Report {
     execution.ended = true;
     if (this.#running === execution) this.#running = undefined;
@@ -341,7 +341,7 @@ export class TaskRunner {
     return execution.cancelled || this.#port.isCancelled(execution.command.cell);
   }
 
-  /** The task that user code is running in. */
+  /** Creates the task object that user code sees. */
   #currentTask(execution: Execution): RunningTask {
     const { key, executionId, cell } = execution.command;
     const isCancelled = () => this.#isCancelled(execution);
@@ -404,7 +404,7 @@ export class TaskRunner {
     };
   }
 
-  /** @param report - the last one */
+  /** Sends a final report, and marks the executor for replacement. */
   #spoil(report: Report, cell: number): void {
     this.#isSpoilt = true;
     this.#queue.length = 0;

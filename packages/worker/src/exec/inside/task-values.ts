@@ -1,6 +1,5 @@
-// What goes into a task and what comes out of it: inputs, results and errors, each in the codec of
-// whoever made it or will read it. The package that knows Python is loaded when the first task or
-// value of Python's comes. Knows neither executors nor how values travel.
+// Decodes task inputs and encodes results and errors, in JavaScript's or Python's format as needed.
+// `@acme/python` is loaded with the first Python task or value.
 
 import { pathToFileURL } from "node:url";
 import { type InspectOptions, inspect } from "node:util";
@@ -29,24 +28,24 @@ import {
 
 export interface Input {
   readonly command: InputCommand;
-  /** Kept when sharing it between tasks cannot be seen. */
+  /** The decoded value, cached if it is a primitive and so safe to share between tasks. */
   primitive?: { readonly value: unknown };
 }
 
-/** A result as the client that described the task reads it. */
+/** Encodes a result in the format of the client that submitted the task. */
 export function encodeResult({ template }: RunCommand, value: unknown): MaybePromise<FormedValue> {
   const frames = template === noTemplate ? undefined : encodePrimitive(value)?.frames;
   return frames === undefined ? encodeAny(template, value) : { form: valueForms.acme, frames };
 }
 
 async function encodeAny(template: number, value: unknown): Promise<FormedValue> {
-  // What has no form here is passed on as it came.
+  // An opaque Python object is passed on in Python's format.
   const isPythons = loaded !== undefined && value instanceof loaded.PythonObject;
   if (template === noTemplate || isPythons) return formed((await python()).writePython(value));
   return { form: valueForms.acme, frames: (await encodeValue(value, { isResult: true })).frames };
 }
 
-/** An error likewise. */
+/** Encodes an error in the format of the client that submitted the task. */
 export function errorFor({ template }: RunCommand, error: unknown): FormedValue {
   if (template === noTemplate && loaded !== undefined) return formed(loaded.jsException(error));
   return { form: valueForms.acme, frames: encodeError(error).frames };
@@ -82,7 +81,7 @@ export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task:
   throw new Error(`task ${task} refers to ${key}, which is not among its inputs`);
 }
 
-/** Waits for a promise and collects a generator into an array; anything else is the value. */
+/** Awaits a promise and collects a generator into an array. Other values are returned unchanged. */
 export function resolved(returned: unknown, isCancelled: () => boolean): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (isThenable(returned)) {
@@ -104,12 +103,12 @@ export function typename(value: unknown): string {
     const name = (value as { constructor?: { name?: unknown } }).constructor?.name;
     return typeof name === "string" && name !== "" ? name : "Object";
   } catch {
-    // A getter in the way; the name is for people only.
+    // A getter threw. The name is only for display, so use a default.
     return "Object";
   }
 }
 
-/** An error as one line, and with its stack. */
+/** Returns an error's summary line and stack trace. */
 export function errorTexts(error: unknown): { exceptionText: string; tracebackText: string } {
   try {
     if (!(error instanceof Error)) return { exceptionText: String(error), tracebackText: "" };
@@ -124,10 +123,10 @@ export function errorTexts(error: unknown): { exceptionText: string; tracebackTe
 }
 
 /**
- * What a function was called with, for people who want to know why it failed. No code of users is run
- * for it.
+ * Formats the arguments of a failed call for display, without running user code.
  *
- * @param from - what the arguments were made from; the first frame of each has all but its buffers
+ * @param from - the encoded sources of the arguments; the first frame of each gives its size without
+ *   buffers
  */
 export function textOfArguments(
   args: readonly unknown[],
@@ -139,7 +138,7 @@ export function textOfArguments(
     depth: bytes > lookedBytes ? -1 : depth,
     maxArrayLength: items,
     maxStringLength: stringLength,
-    // All in one line.
+    // Keep the output on one line.
     breakLength: Number.POSITIVE_INFINITY,
     compact: true,
     customInspect: false,
@@ -164,7 +163,7 @@ export class ForeignTaskError extends AcmeError {
         '  what to do: ask for Python workers, for example with resources={"LANG-py": 1}, or ' +
         "submit JavaScript functions by name",
     );
-    // Where in the worker this was found out helps nobody.
+    // The worker's internal stack trace would not help the user.
     this.stack = "";
   }
 }
@@ -177,10 +176,10 @@ async function python(): Promise<Python> {
 }
 
 /**
- * What a Python client wants computed, ready to be called.
+ * Decodes a Python client's run spec into a function that computes the task.
  *
- * @param onCall - told the arguments of each function that is called
- * @throws ForeignTaskError if it is not for JavaScript
+ * @param onCall - receives the arguments of each function that is called
+ * @throws ForeignTaskError if the task needs Python
  */
 export async function pythonCall(
   { key, frames }: RunCommand,

@@ -1,6 +1,6 @@
-// Speaks V8's inspector protocol with threads that run tasks, whatever they are doing: V8 interrupts them
-// for it. Threads of this process are reached through its main thread, a child process through a pipe to a
-// thread of its own. What they are asked is not known here.
+// Inspector connections to executors, which work even during a task because V8 interrupts the thread.
+// Threads of this process are reached through the main thread, and a child process through a pipe to its
+// helper thread.
 import type { Session } from "node:inspector";
 import type { Duplex } from "node:stream";
 import { isMainThread } from "node:worker_threads";
@@ -13,7 +13,7 @@ interface Answer {
   readonly error?: { readonly message: string };
 }
 
-/** One thread that can be asked. */
+/** An inspector connection to one thread. */
 export class Inspected {
   readonly #send: (message: string) => void;
   readonly #waiting = new Map<number, (answer: Answer) => void>();
@@ -23,7 +23,7 @@ export class Inspected {
     this.#send = send;
   }
 
-  /** @throws Error if it refuses, or ends before it answers */
+  /** @throws Error if the command fails, or the thread exits before answering */
   call(method: string, params: Fields = {}): Promise<Fields> {
     this.#lastId += 1;
     const id = this.#lastId;
@@ -42,7 +42,7 @@ export class Inspected {
     this.#waiting.delete(answer.id);
   }
 
-  /** It will answer no more. */
+  /** Rejects all pending calls after the thread has exited. */
   end(): void {
     const error = { message: "the thread has ended" };
     for (const [id, answered] of this.#waiting) answered({ id, error });
@@ -50,10 +50,10 @@ export class Inspected {
   }
 }
 
-/** The threads of this process. */
+/** Provides inspector connections to the threads of this process. */
 export class ThreadInspector {
   readonly #session: Session;
-  /** By their number for `worker_threads`. */
+  /** The connections by `threadId`. */
   readonly #threads = new Map<number, Inspected>();
   readonly #bySession = new Map<string, Inspected>();
 
@@ -65,7 +65,7 @@ export class ThreadInspector {
         session.post("NodeWorker.sendMessageToWorker", { sessionId, message });
       });
       this.#bySession.set(sessionId, inspected);
-      // `[worker 3] executor-0`
+      // The thread id is in the title, as in `[worker 3] executor-0`.
       this.#threads.set(Number(/\d+/.exec(workerInfo.title)?.[0]), inspected);
     });
     session.on("NodeWorker.receivedMessageFromWorker", ({ params }) => {
@@ -93,7 +93,7 @@ export class ThreadInspector {
     return inspector;
   }
 
-  /** Undefined: it has ended, or only begins. */
+  /** Returns a thread's connection, or undefined if the thread has exited or is still starting. */
   thread(threadId: number): Inspected | undefined {
     return this.#threads.get(threadId);
   }
@@ -104,18 +104,18 @@ export class ThreadInspector {
   }
 }
 
-/** The main thread of a child process, by the pipe to its `inspection-main`. */
+/** Connects to a child process's main thread, through the pipe to its `inspection-main` thread. */
 export function inspectedChild(pipe: Duplex): Inspected {
   const write = (message: string) => void (pipe.writable && pipe.write(`${message}\n`));
   const inspected = new Inspected(write);
   onLines(pipe, (line) => inspected.receive(line));
   pipe.on("close", () => inspected.end());
-  // Its exit tells the rest.
+  // The child's exit handler reports failures.
   pipe.on("error", () => {});
   return inspected;
 }
 
-/** Calls back with each line that comes. */
+/** Calls `onLine` for each line from the pipe. */
 export function onLines(pipe: Duplex, onLine: (line: string) => void): void {
   let parts: string[] = [];
   pipe.setEncoding("utf8");

@@ -1,6 +1,5 @@
-// Takes samples of what tasks compute, in threads and child processes, as long as somebody asks: each
-// question keeps it on for a while, and then nothing of it is left. Which calls they show is not its
-// business. Corresponds to trigger_profile of dask's Worker, which never rests.
+// Runs the sampling profiler in executors on demand. Each request keeps it on for a while, after which it
+// is switched off completely. Corresponds to trigger_profile in Dask's Worker, which is always on.
 import { setTimeout as sleep } from "node:timers/promises";
 import { keySplit } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
@@ -17,14 +16,14 @@ import {
 
 interface Sampled {
   readonly inspected: Inspected;
-  /** It has not answered yet. Native code cannot be interrupted, so that this may last. */
+  /** Whether a request is pending. This can last long, because native code cannot be interrupted. */
   isAsked: boolean;
   /** When its samples were fetched last, and how long that took. */
   fetchedMs: number;
   tookMs: number;
 }
 
-/** V8's own, which no task has replaced. */
+/** An expression for V8's own console, since a task may have replaced the global one. */
 const threadsConsole = 'process.getBuiltinModule("node:inspector").console';
 
 export class Sampler {
@@ -33,12 +32,12 @@ export class Sampler {
   readonly #logger: Logger | undefined;
   readonly #samples: Samples;
   readonly #sampled = new Map<Executor, Sampled>();
-  /** While it is on. */
+  /** Defined while sampling is on. */
   #threads: Promise<ThreadInspector | null> | undefined;
   #lookTimer: NodeJS.Timeout | undefined;
   #endTimer: NodeJS.Timeout | undefined;
 
-  /** @param executors - all that may run something now */
+  /** @param executors - returns the current executors */
   constructor(
     executors: () => readonly Executor[],
     limits: ExecLimits,
@@ -50,7 +49,7 @@ export class Sampler {
     this.#samples = new Samples(limits);
   }
 
-  /** What was computed while it was on; it stays on for a while. */
+  /** Returns the profile collected so far, and starts or extends sampling. */
   async tree(query: SampleQuery): Promise<CallTree> {
     const { samplingMs, firstSamplesMs } = this.#limits;
     const nowMs = Date.now();
@@ -62,8 +61,8 @@ export class Sampler {
     const wantsNow = query.startMs < nowMs && query.stopMs > nowMs;
     const isBusy = this.#executors().some(({ executions }) => executions.size > 0);
     if (begins && wantsNow && isBusy) await sleep(firstSamplesMs);
-    // V8 takes its time to give samples and go on. Who names a time wants all until now; who looks
-    // again and again can do with some that are a little older.
+    // Fetching samples pauses the task, so polling requests are throttled and may see slightly old data. A
+    // request for a time range always gets the latest samples.
     const share = query.startMs > 0 ? Number.POSITIVE_INFINITY : this.#limits.samplesShare;
     const isDue = ([, { fetchedMs, tookMs }]: [Executor, Sampled]) =>
       performance.now() - fetchedMs >= tookMs / share;
@@ -83,7 +82,7 @@ export class Sampler {
     this.#sampled.clear();
     const last = this.#threads;
     this.#threads = undefined;
-    // A thread that computes does not notice that it was left, and would go on with it.
+    // Wait for `Profiler.disable`, because a busy thread would miss the disconnect and keep sampling.
     void answered(ended).then(async () => (await last)?.close());
   }
 
@@ -97,7 +96,7 @@ export class Sampler {
     }
   }
 
-  /** Executors come and go. */
+  /** Starts sampling new executors, and forgets those that have exited. */
   async #look(): Promise<void> {
     const opened = this.#threads;
     const threads = await opened;
@@ -124,8 +123,8 @@ export class Sampler {
       ["Profiler.setSamplingInterval", { interval: this.#limits.sampleMs * 1000 }],
       ["Profiler.start"],
     ];
-    // Compiled code does not tell which functions V8 has put into others, unless it was compiled while
-    // samples are taken. Counting what is covered, for a moment, has V8 compile all anew.
+    // Inlined functions appear only in code that was compiled during profiling. Briefly enabling coverage
+    // makes V8 recompile everything.
     if (process.env.NODE_V8_COVERAGE === undefined) {
       instructions.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
     }
@@ -138,8 +137,8 @@ export class Sampler {
     sampled.isAsked = true;
     const { inspected } = sampled;
     const askedMs = performance.now();
-    // When its last profile ends, V8 forgets whose code is where, and never again finds a loop that it
-    // compiled while it ran. So another profile lasts from the end of one to the beginning of the next.
+    // When its last profile ends, V8 discards its code map and can no longer attribute loops that were
+    // optimized while running. A second profile therefore bridges the gap between stop and start.
     const [, answer] = await answered([
       inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profile("acme")` }),
       inspected.call("Profiler.stop"),
@@ -172,7 +171,7 @@ export class Sampler {
   }
 }
 
-/** Loaders of TypeScript put a module on one line: only its thread has the map to the author's lines. */
+/** Restores line numbers from the thread's source maps, because TypeScript loaders put a module on one line. */
 async function findLines(inspected: Inspected, nodes: readonly CpuNode[]): Promise<void> {
   const frames = nodes.map(({ callFrame }) => callFrame);
   const mapped = frames.filter(({ url, lineNumber, columnNumber }) => {
@@ -189,7 +188,7 @@ async function findLines(inspected: Inspected, nodes: readonly CpuNode[]): Promi
   for (const [at, frame] of mapped.entries()) frame.lineNumber = value?.[at] ?? 0;
 }
 
-/** Undefined where there was none: the thread has ended, and the rest of its samples with it. */
+/** Waits for all answers. A failed call yields undefined, which usually means that the thread has exited. */
 async function answered<T>(answers: readonly Promise<T>[]): Promise<(T | undefined)[]> {
   const settled = await Promise.allSettled(answers);
   return settled.map((one) => (one.status === "fulfilled" ? one.value : undefined));

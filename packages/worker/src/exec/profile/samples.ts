@@ -1,19 +1,18 @@
-// What threads were seen doing, as the tree of calls that dask's profile is. Takes V8's samples, tells to
-// which task each belongs, and leaves out frames that are not the user's. Knows neither how samples are
-// taken nor who asks. Corresponds to distributed/profile.py.
+// Aggregates V8's samples into Dask's call tree format. It attributes each sample to a task and hides
+// acme's own frames. Corresponds to distributed/profile.py.
 
 import { fileURLToPath } from "node:url";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { ExecLimits } from "../../limits.js";
 import { entryFiles } from "../start.js";
 
-/** What `Profiler.stop` of V8's inspector gives. */
+/** The result of the inspector's `Profiler.stop`. */
 export interface CpuProfile {
-  /** The root first. */
+  /** The first node is the root. */
   readonly nodes: readonly CpuNode[];
-  /** Microseconds of the machine's steady clock. */
+  /** In microseconds of the monotonic clock. */
   readonly startTime: number;
-  /** Ids of nodes, and the microseconds between them. */
+  /** The node id of each sample. `timeDeltas` has the microseconds between samples. */
   readonly samples?: readonly number[];
   readonly timeDeltas?: readonly number[];
 }
@@ -23,38 +22,38 @@ export interface CpuNode {
   readonly callFrame: {
     readonly functionName: string;
     readonly url: string;
-    /** Counts from 0; -1: none. */
+    /** Zero-based, or -1 if unknown. */
     lineNumber: number;
     readonly columnNumber: number;
   };
   readonly children?: readonly number[];
 }
 
-/** A task, by its function, and when it ended. */
+/** The function name and end time of a finished task. */
 export interface EndedTask {
   readonly functionName: string;
   stopMs: number;
 }
 
-/** What is known of a thread beside its samples. */
+/** The task history needed to attribute a thread's samples. */
 export interface SampledThread {
-  /** In the order in which they ended. */
+  /** The finished tasks, oldest first. */
   readonly ended: readonly EndedTask[];
-  /** The function of the task that runs; undefined: none does. */
+  /** The function of the running task, or undefined if the thread is idle. */
   readonly running: string | undefined;
-  /** What the steady clock's zero is on the wall clock. */
+  /** The offset from the monotonic clock to wall-clock time. */
   readonly clockMs: number;
 }
 
 export interface SampleQuery {
-  /** Wall clock. */
+  /** In milliseconds since the epoch. */
   readonly startMs: number;
   readonly stopMs: number;
-  /** Only of tasks of this function. */
+  /** If set, only tasks of this function are included. */
   readonly functionName: string | undefined;
 }
 
-/** A tree as dask sends it. */
+/** A call tree in Dask's wire format. */
 export interface CallTree {
   readonly identifier: string;
   readonly description: Description;
@@ -66,11 +65,11 @@ interface Description {
   readonly filename: string;
   readonly name: string;
   readonly line_number: number;
-  /** Its source in dask; not looked up here. */
+  /** Dask puts the source line here. acme leaves it empty. */
   readonly line: "";
 }
 
-/** A function as it was called by others; all samples that went this way share it. */
+/** A node of the call tree, shared by all samples with the same stack. */
 interface Call {
   readonly identifier: string;
   readonly description: Description;
@@ -79,11 +78,11 @@ interface Call {
   readonly calls: Map<string, Call>;
 }
 
-/** What was seen in a stretch of time. */
+/** The samples of one time interval. */
 interface Stretch {
   readonly startMs: number;
   stopMs: number;
-  /** How often each function's tasks were in each call. */
+  /** Sample counts by task function and call tree node. */
   readonly counts: Map<string, Map<Call, number>>;
 }
 
@@ -95,7 +94,7 @@ export class Samples {
   #callCount = 0;
   /** Oldest first. */
   #stretches: Stretch[] = [];
-  /** Entries of all their counts. */
+  /** The total number of counters in all intervals. */
   #countCount = 0;
 
   constructor(limits: Limits) {
@@ -115,7 +114,7 @@ export class Samples {
       while (next < ended.length && (ended[next] as EndedTask).stopMs < atMs) next += 1;
       const found = calls.get(id);
       if (found !== garbage) last = found;
-      // V8 does not say whose garbage it was: most likely of who ran before.
+      // V8 gives garbage collection no stack, so charge it to the previous sample.
       const call = found === garbage ? last && this.#callOf(last, garbageName, "", 0) : found;
       const functionName = ended[next]?.functionName ?? running;
       if (call !== undefined && functionName !== undefined) this.#count(atMs, functionName, call);
@@ -147,7 +146,7 @@ export class Samples {
     seen.set(call, count + 1);
   }
 
-  /** Threads tell one after the other, each of the time since the last question. */
+  /** Finds or creates the interval for a time. Times arrive out of order, because threads report in turn. */
   #stretchAt(atMs: number): Stretch {
     const before = this.#stretches.findLastIndex(({ startMs }) => startMs <= atMs);
     const known = this.#stretches[before];
@@ -159,7 +158,7 @@ export class Samples {
     return stretch;
   }
 
-  /** Of what was long ago, nobody has to know so well when it was: the older half is joined by twos. */
+  /** Saves memory by merging the older half of the intervals in pairs. */
   #makeRoom(): void {
     const older = this.#stretches.splice(0, this.#stretches.length >> 1);
     const joined: Stretch[] = [];
@@ -188,7 +187,7 @@ export class Samples {
     this.#countCount = 0;
   }
 
-  /** Where the samples of each node belong; none: nobody computed. */
+  /** Maps V8's node ids to call tree nodes. Idle nodes have no entry. */
   #callsOf({ nodes }: CpuProfile): Map<number, Call | typeof garbage> {
     const byId = new Map(nodes.map((node) => [node.id, node]));
     const calls = new Map<number, Call | typeof garbage>();
@@ -196,7 +195,7 @@ export class Samples {
       const { functionName, url, lineNumber } = node.callFrame;
       const file = fileOf(url);
       const whose = ownerOf(file);
-      // Of node's own, what the user has called tells most.
+      // Show Node's own functions only where user code calls them directly.
       const isShown = whose === "user" || (whose === "node" && isUsers);
       const name = functionName || "(anonymous)";
       const call = isShown ? this.#callOf(caller, name, file, lineNumber + 1) : caller;
@@ -228,9 +227,9 @@ function addAll(sums: Map<Call, number>, counts: ReadonlyMap<Call, number>): voi
 }
 
 const garbage = "garbage";
-/** As V8 calls it. */
+/** V8's name for garbage collection samples. */
 const garbageName = "(garbage collector)";
-/** Reads arguments, loads code, writes results. */
+/** The label for acme's overhead: decoding arguments, loading code and encoding results. */
 const workerName = "(worker)";
 
 function newCall(caller: Call | undefined, name: string, file: string, line: number): Call {
@@ -251,18 +250,18 @@ function treeOf(call: Call, counts: ReadonlyMap<Call, number>): CallTree {
   return { identifier, description, count: counts.get(call) ?? 0, children };
 }
 
-/** The path of a script. Functions that were sent as text have that of their author's file. */
+/** Returns a script's path. Functions sent by value have the path of their original file. */
 function fileOf(url: string): string {
-  // Their names may have a `/./`, which keeps loaders from mapping lines a second time.
+  // Remove the `/./` that the function loader inserts to prevent repeated source mapping.
   const name = url.replace("/./", "/");
   if (!name.startsWith("file:")) return name;
-  // A script may call itself what it likes.
+  // A script's name need not be a valid URL.
   return orElse(() => fileURLToPath(name.replace(/[?#].*$/, "")), name);
 }
 
-/** The folder with our packages, in the repository and where it is installed. */
+/** The folder that contains acme's packages, in a checkout or an installation. */
 const packages = fileURLToPath(new URL("../../../", entryFiles.thread));
-/** The same elsewhere, and what reads and writes values for us. */
+/** Matches other installations of acme, and its msgpack library. */
 const installed = /\/node_modules\/(?:@acme|msgpackr)\//;
 
 function ownerOf(file: string): "user" | "node" | "worker" {

@@ -1,6 +1,5 @@
-// The nanny of one worker process, as a pure core: events in, instructions out. It decides when its child
-// starts, when it has to go, what follows its exit, and when to give up. It must not know
-// processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
+// The nanny's core, a state machine without I/O. It decides when to start, stop and restart the worker
+// process, and when to give up. Corresponds to Dask's Nanny and WorkerProcess.
 
 import type { NannyRequest } from "@acme/protocol";
 import type { DescendantMemory } from "@acme/runtime";
@@ -12,62 +11,61 @@ export { type NannyLimits, nannyExitCodes, nannyLimits };
 /** Everything that can happen to a nanny. */
 export type NannyEvent =
   | { type: "started"; pid: number }
-  /** The process could not even be made. */
+  /** The process could not be spawned. */
   | { type: "start-failed"; message: string }
-  /** Code 0 is a deliberate exit: asked to go, so not started again. */
+  /** Exit code 0 is deliberate, so the worker is not restarted unless the nanny asked for that. */
   | { type: "exited"; code: number | null; signal: string | null }
   /** The child is registered with a scheduler. */
   | { type: "registered" }
-  /** Programs of the child's tasks need this long to stop; it is not killed for being slow before. */
+  /** The programs of the child's tasks need this long to stop, so the kill deadline is postponed. */
   | { type: "cleans-up"; ms: number }
-  /** Real memory of the child and all its descendants, measured now and then. */
+  /** A periodic measurement of the resident memory of the child and its descendants. */
   | { type: "memory"; treeBytes: number; largest?: DescendantMemory | undefined }
   /** `kill`, `instantiate`, `restart`, `terminate` and `close_gracefully`. */
   | { type: "request"; requestId: number; request: NannyRequest }
-  /** SIGTERM to the nanny itself: end the child within `graceMs`, then go. */
+  /** The nanny received SIGTERM. It stops the child within `graceMs`, and then exits. */
   | { type: "leave"; graceMs: number; clusterEnds?: boolean };
 
-/** Everything a nanny wants done, in the order start, signals, replies; a new one for each step. */
+/** The output of one step. The shell handles `start`, then signals, then replies. */
 export class NannyOutbox {
   /** Start the child; `attempt` counts starts since the last one that registered, from 1. */
   start: { attempt: number } | null = null;
-  /** Send to the child; SIGKILL to its whole process group. */
+  /** Signals for the child. SIGKILL goes to its whole process group. */
   signals: ("SIGTERM" | "SIGKILL")[] = [];
   /** Processes that the child started, to be killed in its place. */
   killDescendants: number[] = [];
   replies: { requestId: number; reply: unknown }[] = [];
   log: LogEntry[] = [];
-  /** Call `step` again no later than this, milliseconds; null: no need. */
+  /** The time by which `step` must be called again, or null if no timer is needed. */
   wakeAtMs: number | null = null;
   /** The nanny is done; its process may end with this code. */
   exit: { code: number } | null = null;
 }
 
-/** An empty outbox. */
 export const newNannyOutbox = (): NannyOutbox => new NannyOutbox();
 
 export interface NannyOptions {
-  /** Of the child and its descendants; null: memory is not watched. */
+  /** The limit for the child and its descendants together. Null disables memory monitoring. */
   memoryLimitBytes: number | null;
-  /** Starts before the nanny gives up a child that was never registered; default: as for any other. */
+  /** The start attempts allowed before the first registration. Defaults to `startsWithoutRegistration`. */
   firstStarts?: number | undefined;
   limits?: Partial<NannyLimits>;
 }
 
-/** `waiting`: to be started at `startAtMs`. `stopped`: only a request starts it again. */
+/** A `waiting` child is started at `startAtMs`. A `stopped` child is started only on request. */
 type ChildState = "waiting" | "starting" | "running" | "stopping" | "stopped";
 
-/** What to do once the child has exited: nothing, start it again, or end the nanny too. */
+/** Whether to restart the child or shut down the nanny once the child has exited. */
 type AfterExit = "restart" | "leave";
 
-/** A request answered when the child is registered, or refused when time is up. */
+/** A request that is answered when the child registers, or refused at its deadline. */
 interface AwaitedStart {
   readonly requestId: number;
   readonly reply: unknown;
   readonly deadlineMs: number;
 }
 
-/** All that a nanny knows about its one child; the shell holds the process itself. */
+/** The nanny's state. The shell holds the actual process. */
 export class NannyState {
   readonly memoryLimitBytes: number | null;
   readonly limits: NannyLimits;
@@ -77,16 +75,19 @@ export class NannyState {
   startAtMs = 0;
   /** Starts since the child was last registered. */
   starts = 0;
-  /** After so many of them the nanny gives up. */
+  /** The nanny gives up when `starts` reaches this number. */
   startsMax: number;
   afterExit: AfterExit = "restart";
-  /** When a child that was asked to go gets SIGKILL; null: it was not asked. */
+  /** When a stopping child gets SIGKILL. Null if the child is not stopping. */
   killAtMs: number | null = null;
-  /** Programs of its tasks are in their grace period until then. */
+  /** The end of the grace period for the programs of the child's tasks. */
   cleansUpUntilMs = 0;
-  /** Then nothing is lost with a child that is killed, say while it removes many spilled values. */
+  /**
+   * Whether the whole cluster is ending. Killing a slow child, such as one deleting spill files, is then
+   * harmless.
+   */
   clusterEnds = false;
-  /** The descendant that was killed last for its memory. */
+  /** The last descendant that was killed for its memory use. */
   killedDescendant: number | null = null;
   /** Requests answered when the child has exited. */
   awaitExit: number[] = [];
@@ -101,10 +102,10 @@ export class NannyState {
   }
 }
 
-/** The state of a nanny that has yet to start its child; the first step does. */
+/** Creates the initial state. The first step starts the child. */
 export const newNannyState = (options: NannyOptions): NannyState => new NannyState(options);
 
-/** What is handed around during one step. */
+/** The context of one step. */
 interface NannyCore {
   readonly state: NannyState;
   readonly out: NannyOutbox;
@@ -112,12 +113,12 @@ interface NannyCore {
 }
 
 /**
- * Takes one batch of events.
+ * Processes a batch of events.
  *
  * @param state - changed in place
- * @param events - in the order they happened; none: only time has passed
+ * @param events - in the order in which they happened; empty if only time has passed
  * @param nowMs - milliseconds of any clock that does not go backwards
- * @param out - appended to; empty it after each step
+ * @param out - receives the output; empty it after each step
  */
 export function step(
   state: NannyState,
@@ -172,14 +173,14 @@ function memoryMeasured(core: NannyCore, treeBytes: number, largest?: Descendant
       limitBytes,
     });
   }
-  // Killed, not asked to go: the tasks of a worker that says goodbye are innocent to the scheduler,
-  // and the one that eats the memory would go on to do so on worker after worker without end.
+  // Use SIGKILL, because the scheduler does not suspect the tasks of a worker that exits cleanly. The task
+  // that exhausts memory would then be retried on one worker after another.
   state.child = "stopping";
   core.out.signals.push("SIGKILL");
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
 }
 
-/** A task in a process of its own dies alone; false if that process was killed already. */
+/** Kills a task's own process instead of the worker. Returns false if that was already tried. */
 function endDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMemory): boolean {
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
@@ -205,11 +206,11 @@ function nextWakeMs(state: NannyState): number | null {
   return due.length === 0 ? null : Math.min(...due);
 }
 
-/** What a scheduler asks, in dask's ops; reads are answered by the shell. */
+/** Handles Dask's nanny operations. The shell answers read-only requests. */
 function nannyRequested(core: NannyCore, requestId: number, request: NannyRequest): void {
   switch (request.op) {
     case "kill":
-      // As dask: whoever kills wants a fresh worker. Only `terminate` ends it.
+      // As in Dask, `kill` restarts the worker. Only `terminate` stops it for good.
       core.state.afterExit = "restart";
       stopAndReply(core, requestId, graceOf(core, request.timeout));
       return;
@@ -226,7 +227,7 @@ function nannyRequested(core: NannyCore, requestId: number, request: NannyReques
       replyWhenRegistered(core, requestId, "OK");
       return;
     case "close_gracefully":
-      // The worker goes by itself; its exit is not to be mended.
+      // The worker will exit by itself, and must not be restarted.
       core.state.afterExit = "leave";
       answer(core, requestId, { status: "OK" });
       return;
@@ -298,7 +299,7 @@ function childStarted(core: NannyCore, pid: number): void {
   const { state } = core;
   state.pid = pid;
   if (state.child === "starting") state.child = "running";
-  // It was asked to go before there was anything to signal.
+  // A stop was requested before the process existed.
   else if (state.child === "stopping") core.out.signals.push("SIGTERM");
 }
 
@@ -314,10 +315,10 @@ function childRegistered(core: NannyCore): void {
   state.awaitRegistered = [];
 }
 
-/** Asks the child to go, and makes it go after the grace. Asking again can only be sooner. */
+/** Sends SIGTERM, and schedules SIGKILL after the grace period. A repeated request can only shorten it. */
 function stopChild(core: NannyCore, graceMs: number): void {
   const { state } = core;
-  // One that is about to start is as fresh as whoever kills can wish, unless it is to end.
+  // A pending start already satisfies a restart, so cancel it only if the nanny is leaving.
   if (state.child === "waiting" && state.afterExit === "leave") state.child = "stopped";
   if (state.child === "stopped" || state.child === "waiting") return;
   if (state.child !== "stopping") {
@@ -328,7 +329,7 @@ function stopChild(core: NannyCore, graceMs: number): void {
   state.killAtMs = state.killAtMs === null ? killAtMs : Math.min(state.killAtMs, killAtMs);
 }
 
-/** SIGKILL for a child that does not go, and again: the first may meet a process in the making. */
+/** Sends SIGKILL after the grace period. It is repeated, because the process may not have existed the first time. */
 function killWhenDue(core: NannyCore): void {
   const { state } = core;
   if (state.killAtMs === null || core.nowMs < state.killAtMs) return;
@@ -345,7 +346,7 @@ function killWhenDue(core: NannyCore): void {
 function childExited(core: NannyCore, code: number | null, signal: string | null): void {
   const { state } = core;
   const asked = state.child === "stopping";
-  // They were for this one: its successor may start in the same step.
+  // Discard pending signals, because a new child may start in this same step.
   core.out.signals = [];
   state.child = "stopped";
   state.pid = null;
@@ -371,7 +372,7 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
   startAgain(core);
 }
 
-/** The first starts follow at once, later ones after a growing delay, until it is given up. */
+/** Restarts the child: immediately at first, then with exponential back-off, until the limit is reached. */
 function startAgain(core: NannyCore): void {
   const { state } = core;
   const { immediateRestarts, backOffMs, backOffMaxMs } = state.limits;
@@ -394,7 +395,7 @@ function startAgain(core: NannyCore): void {
 
 const tooLate = "The worker did not register in time; see the log of its nanny";
 
-/** The nanny is done. */
+/** Shuts the nanny down, refusing the pending requests. */
 function leave(core: NannyCore, code: number): void {
   const { state } = core;
   state.left = true;
