@@ -1,5 +1,5 @@
-// The words in which people write inference programs: parallelize, map, collect, broadcast. Our client
-// and its maps do the work; where workers come from, others know.
+// The API that inference programs use: parallelize, map, collect and broadcast. It is implemented with a
+// `Client` and `ParallelMap`.
 
 import { randomInt, randomUUID } from "node:crypto";
 import {
@@ -20,20 +20,20 @@ import { ParallelData } from "./parallel-data.js";
 /** A function that {@link Backend.map} calls with each item and its {@link TaskContext}. */
 export type Model<T, R> = (item: T, context: TaskContext) => R;
 
-/** What a backend is made from. */
+/** The client and settings from which a backend is constructed. */
 export interface BackendParts {
   readonly client: Client;
-  /** Calls that run at the same time. */
+  /** Number of calls that can run at once. */
   readonly size: number;
-  /** Processes that make each call together. */
+  /** Number of processes that run each call together. */
   readonly ranks: number;
-  /** From which the seeds of all calls are made. */
+  /** Base seed from which the seeds of all calls are derived. */
   readonly seed: number | undefined;
-  /** Items of a list that are computed at a time at most, where it says nothing itself. */
+  /** Default limit on the items of a list that are computed at once. */
   readonly parallelism: number | undefined;
-  /** Show the progress of maps, and what their calls print. */
+  /** Whether to show the progress of maps and the output of their calls. */
   readonly verbose: boolean | undefined;
-  /** Ends what was started for the backend. */
+  /** Shuts down everything that was started for the backend. */
   readonly close: () => Promise<void>;
 }
 
@@ -48,7 +48,7 @@ export interface BackendParts {
  * ```
  */
 export class Backend {
-  /** Undefined in the copy that a model gets. */
+  /** Undefined in a copy of the backend that was sent to a worker. */
   readonly #own: BackendParts | undefined;
   readonly #size: number;
   readonly #id = randomUUID();
@@ -65,7 +65,7 @@ export class Backend {
     this.#seed = this.#own?.seed ?? randomInt(seeds);
   }
 
-  /** @internal A sampler that holds its backend is sent along with its methods, without the cluster. */
+  /** @internal Serializes only the size, so that a sampler that holds a backend can be sent to workers. */
   [Symbol.for("acme.settings")](): readonly unknown[] {
     return [{ size: this.#size }];
   }
@@ -114,8 +114,8 @@ export class Backend {
   /**
    * Lazily applies a function to each item; it runs on `collect()`. Captured variables are snapshotted now.
    *
-   * @param model - gets an item, then what is known of the call: `seed`, `signal`, `log`, `comm`
-   * @param data - what `parallelize()` or another `map()` gave
+   * @param model - receives an item and the call's context: `seed`, `signal`, `log`, `comm`
+   * @param data - the result of `parallelize()` or another `map()`
    */
   map<T, R>(model: Model<T, R>, data: ParallelData<T>): ParallelData<Awaited<R>> {
     this.#assertOpen();
@@ -126,7 +126,7 @@ export class Backend {
     const seed = seedOfMap(this.#seed, this.#maps++);
     const { client, ranks, verbose = false } = this.#parts;
     const called = this.#called(model) as (item: unknown) => unknown;
-    // Captures values now; items may be results that are still to be made.
+    // Snapshot the captured variables now. The items may be results that are not computed yet.
     const planned = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
       client,
       output: "memory",
@@ -137,7 +137,7 @@ export class Backend {
       handleSignals: false,
       ranks: ranks > 1 ? ranks : undefined,
     });
-    // A run gives its outcomes once, so each attempt to collect has its own.
+    // A run can be iterated only once, so each attempt to collect starts a new run.
     return new ParallelData(() => collected<Awaited<R>>(planned.again()), parallelism);
 
     async function* read() {
@@ -187,9 +187,9 @@ export class Backend {
     if (this.#closing !== undefined) throw new BackendClosedError();
   }
 
-  /** The function as maps call it. */
+  /** Wraps a model in the function that the map calls on workers. */
   #called<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
-    // Python's functions run on workers of Python, which know no contexts.
+    // Python functions run on Python workers, which have no task context.
     if ("with" in model) return model;
     this.#warnOfDefault(model);
     const broadcasts: string[] = [];
@@ -204,7 +204,7 @@ export class Backend {
     });
   }
 
-  /** `(x, sigma = 1) => …` gets the context as `sigma`, and computes NaN. */
+  /** Warns about a model like `(x, sigma = 1) => …`, which would receive the context as `sigma` and compute NaN. */
   #warnOfDefault(model: Model<never, unknown>): void {
     const name = model.length < 2 ? defaultedParameter(model, 1) : undefined;
     if (name === undefined || /context|ctx/i.test(name)) return;
@@ -218,7 +218,7 @@ export class Backend {
 
 const seeds = 2 ** 32;
 
-/** Another one for each map of a program, and the same whenever the program runs again. */
+/** Derives a seed that differs for each map of a program, but is the same each time the program runs. */
 function seedOfMap(seed: number, map: number): number {
   let bits = Math.imul(seed ^ (seed >>> 16), 0x7feb352d) ^ Math.imul(map + 1, 0x9e3779b1);
   bits = Math.imul(bits ^ (bits >>> 15), 0x846ca68b);

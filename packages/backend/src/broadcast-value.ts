@@ -1,16 +1,16 @@
-// A value that each worker has once. Its handle travels by name alone, and finds the value wherever it is:
-// in the program, or where models run, among those that were received there.
+// Values that are stored once per worker. A handle is serialized as just its name, and looks up its value
+// locally, both in the main program and in an executor.
 import { isAcmeError } from "@acme/protocol";
 import { BroadcastLostError } from "./errors.js";
 
-/** In the program: the value itself, and how to free the copies of workers. */
+/** A value as the main program holds it, with a function that frees the workers' copies. */
 interface Given {
   readonly value: unknown;
   readonly free: () => void;
 }
 
 const given = new WeakMap<object, Given>();
-/** Where models run: by name. */
+/** The values that this executor has fetched, by name. */
 const received = new Map<string, { readonly value: unknown }>();
 
 /**
@@ -27,7 +27,7 @@ export class BroadcastValue<T> {
   /** Unique name of the broadcast value. */
   readonly name: string;
 
-  /** @internal Made by backends. */
+  /** @internal Created by `Backend.broadcast()`. */
   constructor(name: string) {
     this.name = name;
   }
@@ -42,7 +42,7 @@ export class BroadcastValue<T> {
     );
   }
 
-  /** @internal A map keeps this very object, and with it the value, when the program has replaced it. */
+  /** @internal Makes a map keep this object, and so its value, even after the program has dropped it. */
   get [Symbol.for("acme.handle")]() {
     return true;
   }
@@ -54,13 +54,16 @@ export class BroadcastValue<T> {
   }
 }
 
-/** Has a handle know its value in the program. */
+/** Associates a handle with its value in the main program. */
 export const give = (broadcast: BroadcastValue<unknown>, what: Given): void =>
   void given.set(broadcast, what);
 
 export const isGiven = (broadcast: BroadcastValue<unknown>): boolean => given.has(broadcast);
 
-/** One that is gone by now may be nothing to the calls that follow: who asks for it is told. */
+/**
+ * Fetches a value into this executor. A lost value is not an error here, because the next calls may not
+ * need it: `value()` throws if they do.
+ */
 export async function receive(name: string): Promise<void> {
   if (received.has(name)) return;
   const { fetchBroadcast } = await import("./fetch-broadcast.js");
@@ -71,7 +74,7 @@ export async function receive(name: string): Promise<void> {
   }
 }
 
-/** Forgets what a backend has deleted. */
+/** Drops the cached values of a backend that are not in `names`, because it has deleted them. */
 export function letGoOfOthers(backend: string, names: readonly string[]): void {
   const kept = new Set(names);
   for (const name of received.keys()) {

@@ -1,21 +1,22 @@
-// Makes one call of a model where it runs: the values that were broadcast are there before it begins, and
-// what it throws keeps its class. Sent by reference, so that executors load nothing else of this package.
+// Runs one call of a model in an executor. It fetches the broadcast values first, and preserves the class
+// of a thrown error. The function is sent by reference, so that executors do not load the rest of this
+// package.
 import { getTaskContext, type TaskContext } from "@acme/client/task-context";
 import { isAcmeError } from "@acme/protocol";
 import { decodeValue, encodeValue } from "@acme/serialize";
 import { letGoOfOthers, receive } from "./broadcast-value.js";
 import { noteCall } from "./last-call.js";
 
-/** What all calls of a map have in common. */
+/** The data shared by all calls of a map. */
 export interface ModelJob {
   readonly model: (item: never, context: TaskContext) => unknown;
-  /** Names of the values that are broadcast now. */
+  /** Names of the broadcast values that existed when the map was created. */
   readonly broadcasts: readonly string[];
-  /** Who has broadcast them. */
+  /** Id of the backend that broadcast the values. */
   readonly backend: string;
 }
 
-/** Holds what was thrown, which is a value like others: errors lose their class where they are thrown. */
+/** The field in which a call returns its error as a value. An error thrown by a task would lose its class. */
 const thrownField = "acme.backend.thrown";
 
 let latest: ModelJob | undefined;
@@ -31,14 +32,15 @@ export async function callModel(job: ModelJob, item: unknown): Promise<unknown> 
   try {
     return await job.model(item as never, context);
   } catch (error) {
-    // Asked for by the call itself: it is to run elsewhere.
+    // The call has asked to be rescheduled on another worker.
     if (isAcmeError(error, "RESCHEDULE")) throw error;
     const result = { [thrownField]: error };
-    // What cannot travel as it is, is thrown on: then its text does.
+    // If the error cannot be serialized, rethrow it, so that at least its text reaches the client.
     const packed = await encodeValue(result, { isResult: true }).catch(() => undefined);
     if (packed === undefined) throw error;
     if (context.comm.size === 1) return result;
-    // The others of a team have to hear of it; the error brings itself along, packed.
+    // Throw, so that the other team members learn of the failure, but attach a serialized copy of the
+    // error.
     if (error instanceof Error && Object.isExtensible(error)) {
       Object.assign(error, { [thrownField]: packed.frames });
     }
@@ -46,7 +48,7 @@ export async function callModel(job: ModelJob, item: unknown): Promise<unknown> 
   }
 }
 
-/** What a call has thrown, if that is what its result says. */
+/** Extracts the error that a call returned in place of a result. Returns undefined if the call succeeded. */
 export function thrownBy(result: unknown): { readonly error: unknown } | undefined {
   if (typeof result !== "object" || result === null || !Object.hasOwn(result, thrownField)) {
     return undefined;
@@ -54,7 +56,7 @@ export function thrownBy(result: unknown): { readonly error: unknown } | undefin
   return { error: (result as Record<string, unknown>)[thrownField] };
 }
 
-/** The error of a call as it was when it was thrown, if it has brought itself along. */
+/** Restores the original error of a call from its attached serialized copy, if there is one. */
 export async function asThrown(error: unknown): Promise<unknown> {
   const frames = thrownBy(error)?.error as readonly Uint8Array[] | undefined;
   return frames === undefined ? error : thrownBy(await decodeValue(frames))?.error;

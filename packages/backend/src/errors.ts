@@ -1,5 +1,4 @@
-// What can go wrong with a backend, each with a literal code and the fields to act on. Errors of models
-// arrive as they were thrown, not wrapped in these.
+// The errors of this package, each with a literal code. Errors thrown by models are not wrapped in these.
 import { AcmeError } from "@acme/protocol";
 
 /** Thrown when the number of processes started by the MPI launcher does not fit `processPerModel`. */

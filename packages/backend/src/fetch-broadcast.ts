@@ -1,5 +1,4 @@
-// Brings a broadcast value from the worker to one of its executors, which then keeps it. Loaded only where
-// something was broadcast.
+// Fetches a broadcast value from a worker into an executor. Loaded only if a value was broadcast.
 
 import { RpcPool } from "@acme/comm";
 import { isAcmeError, Serialized, taskKey, type WireMap, wireKey } from "@acme/protocol";
@@ -9,7 +8,9 @@ import { BroadcastLostError } from "./errors.js";
 import { backendLimits } from "./limits.js";
 
 /**
- * @param name - of the value: who has broadcast it, and its key
+ * Fetches and decodes a broadcast value.
+ *
+ * @param name - the backend's id and the value's key, separated by a space
  * @throws BroadcastLostError
  */
 export async function fetchBroadcast(name: string): Promise<unknown> {
@@ -18,7 +19,7 @@ export async function fetchBroadcast(name: string): Promise<unknown> {
   const { address, security } = await task.cluster();
   pool ??= new RpcPool({ security });
   const keys = [wireKey(taskKey(name.slice(name.indexOf(" ") + 1)))];
-  // A worker that came later has none, and the scheduler finds one that does.
+  // A worker that joined after the broadcast has no copy, so fall back to gathering through the scheduler.
   const found =
     (await ask(task.workerAddress, { op: "get_data", keys, who: null }, true)) ??
     (await ask(address, { op: "gather", keys }, false));
@@ -46,5 +47,5 @@ async function ask(
   }
 }
 
-/** One for this executor: its connections end with it. */
+/** Shared by all fetches of this executor. Its connections close when the executor exits. */
 let pool: RpcPool | undefined;

@@ -1,5 +1,4 @@
-// Public API of this package; nothing else is reachable from outside. Importing it loads no code of
-// schedulers or workers.
+// The public API of this package. Importing it does not load scheduler or worker code.
 export { Backend, type Model } from "./backend.js";
 export { BroadcastValue } from "./broadcast-value.js";
 export {

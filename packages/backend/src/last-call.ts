@@ -1,16 +1,16 @@
-// Which call a rank has begun last, in a file that outlives its process: whoever is killed cannot say it any
-// more. Written before each call, so that it costs a few microseconds and no more.
+// Records in a file which call a rank started last, so that the call can be reported if the process is
+// killed. The file is written before each call, so a write must take only a few microseconds.
 
 import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { cleanUpSync } from "@acme/runtime/files";
 
-/** Names the file to the process that makes the calls. */
+/** The environment variable that passes the file's path to the process that runs the calls. */
 const variable = "ACME_LAST_CALL";
 
 let file: number | undefined;
 
-/** Does nothing where nobody would read it. */
+/** Records that a call is starting. Does nothing unless a `LastCall` has set up the file. */
 export function noteCall(index: number, name: string): void {
   const path = process.env[variable];
   if (path === undefined) return;
@@ -18,12 +18,12 @@ export function noteCall(index: number, name: string): void {
   writeSync(file, `call ${index} of ${name || "anonymous"}\n`, 0);
 }
 
-/** What was noted by the processes that this one starts from now on. */
+/** Sets up and reads the file. Child processes that are started afterwards record their calls in it. */
 export class LastCall {
   readonly #folder: string;
   readonly #path: string;
 
-  /** @param folder - is made; what is left there by who was killed, others remove */
+  /** @param folder - the folder to create. If this process is killed, a later process removes it. */
   constructor(folder: string) {
     this.#folder = folder;
     this.#path = join(folder, "last-call");
@@ -32,7 +32,7 @@ export class LastCall {
     process.env[variable] = this.#path;
   }
 
-  /** Undefined if there was none. */
+  /** Returns a description of the last call, or undefined if no call has started. */
   read(): string | undefined {
     const [line = ""] = readFileSync(this.#path, "utf8").split("\n");
     return line === "" ? undefined : line;

@@ -1,23 +1,22 @@
-// Bounds of this package by name; the units are in the names. What users may change is an option of
-// openBackend().
+// The timeouts and intervals of this package. Those that users may change are options of `openBackend()`.
 
 export const backendLimits = Object.freeze({
-  /** A broadcast value on its way to an executor is given up when no byte has moved for so long. */
+  /** The transfer of a broadcast value to an executor fails after this long without progress. */
   transferStallMs: 120_000,
-  /** For all ranks to come, from the first one on; file systems show new files late. */
+  /** How long to wait for all ranks to connect. Shared file systems can be slow to show new files. */
   meetMs: 60_000,
-  /** For one more of the workers that a cluster has asked for; it may have no room for them. */
+  /** How long to wait for the next requested worker. The cluster may not have room for all of them. */
   nextWorkerMs: 10_000,
-  /** Between two looks for the file through which ranks meet. */
+  /** Interval between checks for the file through which ranks find rank 0. */
   lookMs: 100,
-  /** For an answer of the scheduler that such a file names: it may be of an earlier run. */
+  /** How long to wait for the scheduler named in that file, which may be left over from an earlier run. */
   aliveMs: 2_000,
-  /** Ranks whose scheduler is gone end after this time. */
+  /** A rank exits this long after losing its scheduler. */
   lostMs: 3_000,
-  /** Between the end of a rank and the word of the scheduler, which says what it did. */
+  /** How long to delay exit after a rank dies, so that the scheduler can report what it was running. */
   deathWordMs: 500,
-  /** Between two looks of a rank whether its launcher is there. */
+  /** Interval at which a rank checks that its launcher is still alive. */
   parentMs: 1_000,
-  /** For the ranks to end when the program has. */
+  /** How long to wait for the ranks to exit after the program has finished. */
   closeMs: 5_000,
 });

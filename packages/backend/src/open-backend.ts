@@ -110,7 +110,7 @@ function check(options: BackendOptions): void {
   }
 }
 
-/** Each process would run the whole program there. */
+/** Rejects a `client` or `spark` option under a launcher, since every rank would run the whole program on it. */
 function refuseGiven({ client, spark }: BackendOptions, { size }: Launcher): void {
   if (client === undefined && spark === undefined) return;
   const what = client === undefined ? "cluster" : "client";
@@ -122,14 +122,14 @@ function refuseGiven({ client, spark }: BackendOptions, { size }: Launcher): voi
 
 interface Found {
   readonly client: Client;
-  /** Slots that are sure to come; their workers may still be starting. */
+  /** The expected number of slots, including those of workers that are still starting. */
   readonly slots?: number | undefined;
-  /** Nobody has to close it: it ends when the program has nothing left to do. */
+  /** Whether the client lets the program exit without being closed. */
   readonly endsWithProgram?: boolean;
   readonly close: () => Promise<void>;
 }
 
-/** What the program names, or what it runs in. */
+/** Finds the cluster that the options specify or that the program runs in, if any. */
 async function clusterAround(options: BackendOptions) {
   const { client, spark, parallelism: workers, host } = options;
   if (spark !== undefined) return connectTo(spark, { closesCluster: false });
@@ -171,7 +171,7 @@ async function connectTo(
   }
 }
 
-/** A cluster whose workers Spark or a batch system grants, or does not. */
+/** A cluster that requests workers from Spark or a batch system, which may not grant them all. */
 interface RequestedWorkers {
   readonly nWorkers: number;
   readonly nRegistered: number;
@@ -198,7 +198,7 @@ async function backendOn(
   const { processPerModel: ranks = 1, seed, parallelism, verbose } = options;
   const threads = [...(await client.ncores()).values()].reduce((sum, one) => sum + one, 0);
   const size = Math.floor(Math.max(threads, slots) / ranks);
-  // Not before: no question keeps a process alive after that.
+  // This must come after `ncores()`: after `unref()`, a pending request no longer keeps the process alive.
   if (endsWithProgram) client.unref();
   return new Backend({ client, close, seed, parallelism, verbose, ranks, size });
 }

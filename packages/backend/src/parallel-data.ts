@@ -1,5 +1,5 @@
-// A list whose items are spread over workers when something is mapped over them. Knows when its values
-// are made, not how.
+// The lazy list that `Backend.map()` takes and returns. It computes its values on first use and caches
+// them.
 import { BackendInCallError } from "./errors.js";
 
 const notHere = () => Promise.reject(new BackendInCallError("a list of the backend"));
@@ -13,19 +13,19 @@ export class ParallelData<T> {
   /** Maximum number of items computed at once; undefined means one per worker. */
   readonly parallelism: number | undefined;
 
-  /** @internal Made by backends; without arguments, the copy that a model gets. */
+  /** @internal Created by backends. The copy that is sent to a worker is constructed without arguments. */
   constructor(from: readonly T[] | (() => Promise<readonly T[]>) = notHere, parallelism?: number) {
     this.items = typeof from === "function" ? undefined : from;
     this.#make = typeof from === "function" ? from : async () => from;
     this.parallelism = parallelism;
   }
 
-  /** @internal A sampler that holds lists is sent along with its methods, without their items. */
+  /** @internal Omits the items from serialization, so that a sampler that holds lists can be sent to workers. */
   [Symbol.for("acme.settings")](): readonly unknown[] {
     return [];
   }
 
-  /** @internal Computes what is not there yet; what failed is tried again the next time. */
+  /** @internal Returns the values, computing them if necessary. After a failure, the next call retries. */
   values(): Promise<readonly T[]> {
     if (this.#made === undefined) {
       const made = this.#make();

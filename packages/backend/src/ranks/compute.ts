@@ -1,6 +1,5 @@
-// What all ranks but the first become: a worker, until rank 0 ends it or is gone. It has a process of its
-// own, so that a model which kills it leaves somebody who can end this rank in good order. Must not know
-// the program, of which this process has run the beginning.
+// Runs a worker on each rank except rank 0, until rank 0 closes it or disappears. The worker is a child
+// process, so that the rank can still shut down cleanly if a model crashes the worker.
 
 import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";
@@ -18,23 +17,24 @@ import { backendLimits } from "../limits.js";
 import { findRankZero, type Meeting } from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
 
-/** With which a worker ends whose scheduler is gone. */
+/** The exit code of a worker that has lost its scheduler. */
 const schedulerLost = 75;
 
-/** @returns the exit code: what became of the run, rank 0 tells */
+/** Runs this rank's worker and returns the rank's exit code. Rank 0 reports the outcome of the whole run. */
 export async function compute(
   meeting: Meeting,
   rank: number,
   options: RankOptions,
 ): Promise<number> {
-  // Models may start programs of MPI, which would take themselves for a part of what the launcher started.
+  // Remove the launcher's variables. Otherwise an MPI program started by a model would try to join this
+  // launch.
   const kept = withoutLauncher(process.env);
   for (const name of Object.keys(process.env)) if (!(name in kept)) delete process.env[name];
   const lastCall = new LastCall(claimWorkFolder(defaultWorkFolder(), "worker"));
-  // Loads its code while the others come.
+  // Spawn the worker early, so that it loads its code while the other ranks start.
   const worker = spawnWorker(createRequire(import.meta.url).resolve("@acme/worker/worker-process"));
   process.on("exit", () => {
-    // What models have started too.
+    // Kill the whole process group, which includes the programs that models have started.
     signalGroup(worker.pid, "SIGKILL");
     lastCall.remove();
   });
@@ -46,7 +46,7 @@ export async function compute(
       process.once(signal, () => resolve(128 + constants.signals[signal]));
     }
   });
-  // Jobs may be sent it before their end; node would open its debugger.
+  // Batch systems may send SIGUSR1 before a job ends. Without a handler, Node would open its debugger.
   process.on("SIGUSR1", () => {});
   const found = await Promise.race([findRankZero(meeting), asked, ended]);
   if (typeof found === "number") return found;
@@ -66,7 +66,7 @@ export async function compute(
       resources: {},
       nanny: null,
       deathTimeoutMs: backendLimits.lostMs,
-      // Rank 0 is to see that this rank was killed, not that it leaves.
+      // If this rank is killed, rank 0 must see its worker die, not retire gracefully.
       orphanGraceMs: 0,
       logLevel: "silent",
     },
@@ -81,7 +81,7 @@ export async function compute(
     const doing = call === undefined ? "before its first call" : `and had begun ${call}`;
     const why = worker.signalCode ?? `exit code ${worker.exitCode}`;
     standardError.write(`acme: rank ${rank} died (${why}) ${doing}\n`);
-    // Launchers end everybody as soon as one rank fails, and rank 0 does so in better order.
+    // Launchers kill all ranks as soon as one fails. Wait, so that rank 0 can end the run cleanly first.
     await Promise.race([asked, sleep(2 * backendLimits.deathWordMs)]);
   }
   return code;
@@ -95,7 +95,7 @@ function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
   return code === schedulerLost ? 0 : (code ?? 1);
 }
 
-/** Never returns: a member ends its process itself, when its team does. */
+/** Runs this rank as a member of an MPI team. Never returns: the process exits when its team ends. */
 export async function computeTogether(
   meeting: Meeting,
   launcher: Launcher,
@@ -110,7 +110,7 @@ export async function computeTogether(
     const doing = call === undefined ? "" : `, which had begun ${call},`;
     standardError.write(`acme: the team of rank ${rank}${doing} is over: ${message}\n`);
     lastCall.remove();
-    // Launchers end everybody when a rank is gone that had MPI.
+    // When a rank that has initialized MPI dies, the launcher kills all other ranks.
     setTimeout(die, backendLimits.deathWordMs);
   };
   const team = Math.floor((rank - 1) / ranks);

@@ -1,5 +1,5 @@
-// How ranks find rank 0: a file in a folder that all of them see, which says of which run it is, and a
-// scheduler that answers. What a killed run has left does neither.
+// Lets ranks find rank 0 through a contact file in a shared folder. The file must have this run's id and
+// name a scheduler that responds, so files left by killed runs are ignored.
 
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { existsNow } from "@acme/runtime/files";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 
-/** Where the ranks of a run meet. */
+/** The contact file through which the ranks of a run find rank 0. */
 export interface Meeting {
   readonly path: string;
   /** See `runIdentity`. */
@@ -24,13 +24,17 @@ export const meetingPath = (folder: string, run: string): string =>
 
 export const isMeetingFile = (name: string): boolean => /^acme-ranks-[0-9a-f]+\.json$/.test(name);
 
-/** The scheduler as this rank reaches it. */
+/** The address and credentials with which this rank can reach the scheduler. */
 interface FoundScheduler {
   readonly address: string;
   readonly security: Security | undefined;
 }
 
-/** @throws RanksApartError, which says what was there instead */
+/**
+ * Waits until rank 0 is reachable.
+ *
+ * @throws RanksApartError on timeout, with the reason why the last check failed
+ */
 export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<FoundScheduler> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
@@ -46,7 +50,11 @@ export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<F
   }
 }
 
-/** For rank 0. @throws RanksApartError if a run that cannot be told from this one is going on */
+/**
+ * Checks that the contact file is free for rank 0 to write.
+ *
+ * @throws RanksApartError if another active run has the same id
+ */
 export async function refuseTaken({ path, run }: Meeting): Promise<void> {
   if (typeof (await lookAt(path, run)) === "string") return;
   throw new RanksApartError(
@@ -55,7 +63,7 @@ export async function refuseTaken({ path, run }: Meeting): Promise<void> {
   );
 }
 
-/** A text says what is not as it has to be. */
+/** Returns the scheduler that the file names, or a string that explains why it cannot be used. */
 async function lookAt(path: string, run: string): Promise<FoundScheduler | string> {
   if (!existsNow(path)) return `there is no ${path}`;
   try {
@@ -78,7 +86,7 @@ async function lookAt(path: string, run: string): Promise<FoundScheduler | strin
   }
 }
 
-/** Machines have several networks, of which others may see one alone. */
+/** Returns the first address at which the scheduler responds. Only one of its networks may be reachable. */
 async function firstAlive(
   { id, addresses }: Contact,
   security: Security | undefined,

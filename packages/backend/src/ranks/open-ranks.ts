@@ -1,5 +1,5 @@
-// Deals the processes of a launcher out: rank 0 orchestrates and goes on with the program, all others
-// compute and never do.
+// Assigns roles to the processes of a launcher. Rank 0 hosts the scheduler and continues with the user's
+// program. All other ranks become workers and never return to it.
 import { resolve } from "node:path";
 import { Client } from "@acme/client";
 import type { Launcher } from "@acme/mpi";
@@ -15,7 +15,7 @@ import { runIdentity } from "./run-identity.js";
 let isOpened = false;
 
 /**
- * Resolves in rank 0 alone.
+ * Starts this rank in its role. Resolves only in rank 0.
  *
  * @throws WorldSizeError in every rank; RanksApartError, RanksInUseError
  */
@@ -28,12 +28,12 @@ export async function openRanks(
   const models = (size - 1) / ranks;
   if (models < 1 || !Number.isInteger(models)) throw new WorldSizeError(size, ranks);
   if (isOpened) {
-    // Other ranks get here only from calls made side by side, and must go on serving the first.
+    // Other ranks get here only through concurrent `openBackend()` calls, and must keep serving the first.
     if (rank > 0) await new Promise<never>(() => {});
     throw new RanksInUseError();
   }
   isOpened = true;
-  // Before they are changed, and before a library for MPI sets variables of its own.
+  // Read the environment before this code or an MPI library changes it.
   const run = runIdentity(launcher, process.env);
   const { sharedFolder = ".", timeoutMs = backendLimits.meetMs } = options;
   const meeting: Meeting = { path: meetingPath(resolve(sharedFolder), run), run, timeoutMs };
@@ -56,7 +56,7 @@ export async function openRanks(
   return { client: client.unref(), close: () => client.close(), ranks, size: models };
 }
 
-/** A launcher that is killed leaves its processes behind, which would compute for nobody. */
+/** Exits when the launcher dies. A killed launcher would otherwise leave its ranks running. */
 function endWithLauncher(): void {
   const parent = process.ppid;
   const look = () => {
@@ -65,7 +65,7 @@ function endWithLauncher(): void {
   setInterval(look, backendLimits.parentMs).unref();
 }
 
-/** @returns the exit code */
+/** Runs this rank as a worker or team member, and returns its exit code. */
 async function computing(
   meeting: Meeting,
   launcher: Launcher,

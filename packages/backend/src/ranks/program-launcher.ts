@@ -1,5 +1,6 @@
-// Whether this process is one of several ranks that run a program together. A launcher's variables alone
-// do not tell: the shell of `srun --pty bash` has them too, and some launchers set only half of them.
+// Detects whether this process is one of several ranks that run a program together. A launcher's variables
+// are not enough: the shell of `srun --pty bash` has them too, and some launchers set the rank but not the
+// size.
 
 import { type Launcher, readLauncher } from "@acme/mpi";
 import { rankWithoutSize } from "@acme/mpi/launch";
@@ -10,8 +11,9 @@ import { UnknownLauncherError } from "../errors.js";
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
- * @returns null if the program runs once, by itself
- * @throws UnknownLauncherError in all ranks but the first, which may be the only one and is warned
+ * Returns the launcher that started this program, or null if the program runs on its own.
+ *
+ * @throws UnknownLauncherError if the number of ranks is unknown. Rank 0 only warns, since it may be alone.
  */
 export function launcherOfProgram(env: Environment): Launcher | null {
   // A task inherits the variables of whatever started its worker.
@@ -33,8 +35,9 @@ const isOfSrun = ({ kind, size }: Launcher, env: Environment): boolean =>
   kind !== "openmpi" && env.MPI_LOCALRANKID === undefined && env.SLURM_STEP_NUM_TASKS === `${size}`;
 
 /**
- * Steps that are started from an interactive shell inherit `SLURM_PTY_PORT`, but have no terminal. And
- * unlike the program of `srun --pty node …`, one that a shell starts has a process group of its own.
+ * Returns whether the program was started directly from the shell of `srun --pty`. Job steps started from
+ * that shell also inherit `SLURM_PTY_PORT`, but have no terminal. A program started by a shell has its own
+ * process group, unlike the program of `srun --pty node …`.
  */
 function isInteractive({ SLURM_PTY_PORT: port, SLURM_TASK_PID: pid }: Environment): boolean {
   if (port === undefined) return false;

@@ -1,5 +1,5 @@
-// What may be said about the processes of a launcher, how many threads their models use, and whether the launcher
-// has left them the cores for it. Must not know what the processes do.
+// The options for running under a launcher. Also sets the number of threads per rank, and checks that the
+// launcher has bound each rank to enough cores.
 import { availableParallelism, cpus } from "node:os";
 import type { Launcher } from "@acme/mpi";
 
@@ -22,8 +22,9 @@ export interface RankOptions {
 }
 
 /**
- * For the processes that run models, which have the environment of this one. Workers would otherwise allow
- * libraries one thread each; those that have a setting of their own go by that first.
+ * Sets the thread counts of numerical libraries in the environment, which workers inherit. Workers would
+ * otherwise limit each library to one thread. MKL and OpenBLAS prefer their own variables to
+ * `OMP_NUM_THREADS`.
  */
 export function setThreads(threads: number | undefined): void {
   if (threads === undefined) return;
@@ -38,7 +39,7 @@ const optionFor: Readonly<Record<Launcher["kind"], (threads: number) => string>>
   slurm: (threads) => `srun --cpus-per-task=${threads}`,
 };
 
-/** What to tell people; undefined: there are enough cores. */
+/** Returns a warning if the rank has fewer cores than threads, and otherwise undefined. */
 export function boundTooTightly(
   { kind, rank }: Launcher,
   threads: number,

@@ -1,5 +1,5 @@
-// The rank that orchestrates: it runs the scheduler, tells the others where, and ends the whole run when
-// one of them dies, as MPI does, with a word about which and in which call.
+// Rank 0 runs the scheduler and publishes its address. If another rank dies, it ends the whole run, as MPI
+// does, and reports which rank died in which call.
 
 import { readdirSync } from "node:fs";
 import { hostname } from "node:os";
@@ -20,7 +20,7 @@ import type { RankOptions } from "./rank-options.js";
 
 /** The ranks as a cluster. */
 export interface RanksCluster extends ClusterHandle {
-  /** Resolves when so many workers are there. @throws RanksApartError */
+  /** Waits until the given number of workers have connected. @throws RanksApartError */
   everybody(client: Client, workers: number): Promise<void>;
 }
 
@@ -39,7 +39,8 @@ export async function startRankZero(
     cleanUpSync(path);
     directory.remove();
   };
-  // Also when the program ends without a word: the others end when nobody answers any more.
+  // Clean up even if the program never closes the backend. The other ranks exit when they lose the
+  // scheduler.
   process.once("exit", leave);
   const watch = new DeathWatch(options);
   const given = options.host ?? (options.interface && (await interfaceAddress(options.interface)));
@@ -64,7 +65,7 @@ export async function startRankZero(
   return { schedulerAddress: own, security, unref: () => scheduler.unref(), everybody, close };
 }
 
-/** Where ranks talk through MPI this one has to join it, though it is in none of the teams. */
+/** Initializes MPI in rank 0 if teams use it. Every rank has to join, even though rank 0 is in no team. */
 async function bystanderOf(launcher: Launcher, { processPerModel = 1 }: RankOptions) {
   if (processPerModel === 1) return undefined;
   const { NonMember } = await import("@acme/mpi/world");
@@ -89,7 +90,7 @@ async function awaitEverybody(
   }
 }
 
-/** Files through which the ranks of killed runs have met. */
+/** Removes the contact files left by killed runs on this machine. */
 function removeLeftovers(folder: string): void {
   for (const file of readdirSync(folder)) {
     if (!isMeetingFile(file)) continue;
@@ -98,12 +99,12 @@ function removeLeftovers(folder: string): void {
       const { host, pid } = readContactFile(path);
       if (host === hostname() && pid !== null && !processExists(pid)) cleanUpSync(path);
     } catch {
-      // What cannot be read is left alone.
+      // Leave unreadable files alone.
     }
   }
 }
 
-/** Hears of ranks that are lost, and ends the run. */
+/** Watches the scheduler's log for lost ranks, and ends the run when one is lost. */
 class DeathWatch {
   #isStopped = false;
 
@@ -122,7 +123,10 @@ class DeathWatch {
     process.off("SIGTERM", this.#asked);
   }
 
-  /** Launchers end all ranks when one has died, often before its connection is known to be gone. */
+  /**
+   * Delays exit on SIGTERM. When a rank dies, launchers often signal the others before the scheduler has
+   * noticed the lost connection.
+   */
   readonly #asked = async (): Promise<void> => {
     if (process.listenerCount("SIGTERM") > 1) return;
     await sleep(backendLimits.deathWordMs);
@@ -133,12 +137,12 @@ class DeathWatch {
     const [call] = Array.isArray(tasks) ? tasks : [];
     const what = call === undefined ? "" : `, which was running ${callNamed(String(call))}`;
     standardError.write(`acme: rank ${workerName} is gone${what}: this ends all ranks\n`);
-    // At once: the program is not to go on without it. The others end when nobody answers any more.
+    // Exit at once, so that the program cannot continue. The other ranks exit when they lose the scheduler.
     process.exit(1);
   }
 }
 
-/** `simulate-map<32 hexadecimal digits>-17+3` is the calls 17 to 20 of simulate. */
+/** Describes a task key. For example, `simulate-map<32 hex digits>-17+3` covers calls 17 to 20 of `simulate`. */
 export function callNamed(key: string): string {
   const [, name, first, more] = /^(.*)-(?:map)?[0-9a-f]{32}-(\d+)(?:\+(\d+))?/.exec(key) ?? [];
   if (name === undefined) return key;

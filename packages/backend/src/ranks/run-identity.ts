@@ -1,5 +1,5 @@
-// What the processes of one run have in common and no other run has, as far as their launcher tells: they
-// find each other by it, also beside other runs in the same folder.
+// Derives an id that all ranks of a run share, and that is as unique as the launcher's information allows.
+// Ranks use it to find each other even if other runs use the same folder.
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
@@ -8,7 +8,7 @@ import type { Launcher } from "@acme/mpi";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Variables that are the same for all ranks of a run, of which the last two are random or a port. */
+/** Variables that are the same for all ranks of an Open MPI run. The last two contain a port and a random key. */
 const ofOpenMpi = [
   "PMIX_NAMESPACE",
   "OMPI_MCA_ess_base_jobid",
@@ -16,9 +16,9 @@ const ofOpenMpi = [
   "OMPI_MCA_orte_precondition_transports",
 ];
 const ofSlurm = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_RESTART_COUNT"];
-/** Unique to one launch: of Intel MPI, PALS, ALPS and Flux. */
+/** Variables that identify one launch of Intel MPI, PALS, ALPS or Flux. */
 const ofOtherLaunchers = ["I_MPI_HYDRA_UUID", "PALS_APID", "ALPS_APP_ID", "FLUX_JOB_ID"];
-/** Of PBS, LSF and Grid Engine; one job may launch several runs. */
+/** Variables that identify a PBS, LSF or Grid Engine job. One job may launch several runs. */
 const ofJobs = ["PBS_JOBID", "LSB_JOBID", "LSB_JOBINDEX", "JOB_ID", "SGE_TASK_ID"];
 
 interface Ancestor {
@@ -40,7 +40,10 @@ export function runIdentity(
   return createHash("sha256").update(parts.join("\n")).digest("hex").slice(0, 16);
 }
 
-/** MPICH tells its ranks nothing of the run, but their parents, its proxies, know where `mpiexec` listens. */
+/**
+ * Identifies a PMI launch. MPICH sets no run id, but the command line of the proxy that started the rank
+ * contains the port on which `mpiexec` listens.
+ */
 function launchOf(size: number, env: Environment, ancestors: Iterable<Ancestor>): string {
   for (const { pid, command } of ancestors) {
     const [, port] = /--control-port[ =](\S+)/.exec(command) ?? [];
@@ -52,7 +55,7 @@ function launchOf(size: number, env: Environment, ancestors: Iterable<Ancestor>)
   return names.map((name) => env[name] ?? "").join("\n");
 }
 
-/** A shell or a tool that measures may stand between a launcher and this process. */
+/** Yields all ancestors of this process, since a shell or profiler may sit between it and the launcher. */
 function* parents(): Iterable<Ancestor> {
   const read = existsSync("/proc/self") ? fromProc : fromPs;
   try {
@@ -62,7 +65,7 @@ function* parents(): Iterable<Ancestor> {
       pid = parent;
     }
   } catch {
-    // The processes of others are hidden.
+    // The processes of other users may be hidden.
   }
 }
 
@@ -72,7 +75,7 @@ function fromProc(pid: number) {
   return { command, parent: Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]) };
 }
 
-/** For macOS. */
+/** Reads a process's command and parent with `ps`, for systems without /proc such as macOS. */
 export function fromPs(pid: number) {
   const words = ["-ww", "-o", "ppid=", "-o", "args=", "-p", `${pid}`];
   const printed = execFileSync("ps", words, { encoding: "utf8" });
