@@ -1,27 +1,26 @@
-// What every cluster is to a client: an address, a number of workers, an end. How its scheduler
-// and workers are started is each cluster's own business.
+// The interface that all kinds of cluster offer to a client.
 
 import type { Security } from "@acme/comm";
 import { runningTask } from "@acme/runtime/task";
 
-/** A scheduler with workers that somebody started and will close. */
+/** A running scheduler and its workers. */
 export interface Cluster extends AsyncDisposable {
-  /** Where clients connect. */
+  /** The address to which clients connect. */
   readonly schedulerAddress: string;
-  /** What it takes to get in; undefined if connections are not encrypted. */
+  /** TLS credentials for connecting. Undefined if connections are not encrypted. */
   readonly security?: Security | undefined;
-  /** Opens its dashboard on this machine, token included; null: there is none, or it is elsewhere. */
+  /** URL of the dashboard, with its token. Null if there is no dashboard on this machine. */
   readonly dashboardLink?: string | null;
   /** How many workers are wanted; they may still be starting. */
   readonly nWorkers: number;
   /** Starts or retires workers until there are this many. */
   scale(nWorkers: number): Promise<void>;
-  /** Ends workers and scheduler; safe to call again. */
+  /** Shuts down the workers and the scheduler. Safe to call twice. */
   close(): Promise<void>;
 }
 
 /**
- * Warns if a task starts a cluster: it may do so once per call, although one is there already.
+ * Warns if a task starts a cluster. Every call might start its own, although it already runs on a cluster.
  *
  * @param what - such as `"workers on this machine"`
  */

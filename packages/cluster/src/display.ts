@@ -1,16 +1,16 @@
-// How clusters, clients and what belongs to them look where people print them: a line in terminals and logs, a
-// small table in notebooks. What users have named stays text. Must not know what is shown.
+// Formats clusters, clients and related objects: as one line in terminals and logs, and as a small table in
+// notebooks. Names chosen by users are HTML-escaped.
 import { escapeHtml } from "@acme/protocol/dashboard";
 
-/** What there is to see of an object. */
+/** The information to display for an object. */
 export interface Looks {
-  /** Its class. */
+  /** The class name. */
   readonly name: string;
-  /** What matters most. */
+  /** A one-line summary. */
   readonly summary: string;
-  /** What the table has besides. */
+  /** Additional rows for the table. */
   readonly rows?: Readonly<Record<string, string | number>>;
-  /** Opens the dashboard. With its token it is no text for logs: the table alone has it. */
+  /** URL of the dashboard. It contains the token, so it appears only in the table and never in logs. */
   readonly link?: string | null;
 }
 
@@ -23,8 +23,8 @@ type Inspect = (depth: number, options: InspectOptions) => string;
 const inspected = Symbol.for("nodejs.util.inspect.custom");
 
 /**
- * Has objects of a class show themselves, in notebooks of Deno and tslab too. A class that has a line of its
- * own in terminals keeps it.
+ * Defines how instances of a class are displayed, including in Deno and tslab notebooks. A class that
+ * already has a custom inspect method keeps its terminal output.
  *
  * @example
  * ```ts
@@ -39,7 +39,7 @@ export function displayAs<T extends object>(
   const methods = {
     [inspected](this: T, depth: number, options: InspectOptions) {
       const looks = looksOf(this);
-      // Inside of something else it has no table of its own.
+      // Show a table only for a top-level object, not a nested one.
       if (depth === options.depth) showInTslab(looks);
       return ownLine?.call(this, depth, options) ?? lineOf(looks);
     },
@@ -61,12 +61,12 @@ function tableOf({ name, summary, rows = {}, link }: Looks): string {
   return `<table>${head}${body.join("")}</table>`;
 }
 
-/** What a cell of tslab has for its code. */
+/** The global object that tslab provides to a cell's code. */
 interface Tslab {
   require(name: "tslab"): { readonly display: { html(text: string): void } };
 }
 
-/** It prints what a cell gives, and shows only what it is told to. */
+/** Displays the table in tslab, which prints a cell's result as text and shows HTML only on request. */
 function showInTslab(looks: Looks): void {
   const { __tslab__: tslab } = globalThis as { __tslab__?: Tslab };
   tslab?.require("tslab").display.html(tableOf(looks));

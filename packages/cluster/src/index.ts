@@ -1,4 +1,4 @@
-// Public API of this package; nothing else is reachable from outside.
+// The public API of this package.
 export type { LogRecord } from "@acme/runtime";
 export { type Cluster, warnInTask } from "./cluster.js";
 export { displayAs, type Looks } from "./display.js";

@@ -1,33 +1,33 @@
-// Every bound of this package by name.
-// Bounds of one process (its queues, retries, messages) belong to the packages that run in it.
+// The timeouts and retry limits of local clusters. Limits within a scheduler or worker are in those
+// packages.
 
 export const clusterLimits = Object.freeze({
-  /** For a worker that is scaled away: to finish, and to hand over what only it holds. */
+  /** How long a retiring worker has to finish its tasks and hand over the results that only it holds. */
   leaveGraceMs: 30_000,
-  /** Beyond that, until its nanny kills it. */
+  /** Additional time after `leaveGraceMs` before the nanny kills the worker. */
   leaveExtraMs: 3_000,
-  /** How long the last worker of a new cluster lets the others go first. */
+  /** The longest that the last workers of a new cluster delay their start until another worker is ready. */
   firstWorkerMs: 1_000,
-  /** Starts of a worker that is never registered, which take 2 to 3 s: somebody waits for it. */
+  /** Attempts to start a worker that never registers. They take only 2 to 3 s, because the user is waiting. */
   firstStarts: 5,
-  /** From the start of a cluster until others can find it: its own start comes first. */
+  /** Delay before a cluster writes its directory entry, so that writing does not slow down its start. */
   announceAfterMs: 300,
-  /** For workers of a cluster that ends as a whole. */
+  /** How long workers have to exit when the whole cluster closes. */
   closeGraceMs: 500,
-  /** Seconds after which a Python worker without scheduler gives up. */
+  /** Seconds after which a Python worker exits if it cannot reach the scheduler. */
   pythonDeathSeconds: 60,
-  /** For Python workers of a cluster that ends, until they are killed. */
+  /** How long Python workers have to exit when the cluster closes, before they are killed. */
   pythonCloseMs: 500,
-  /** For what they have started to be gone after that. */
+  /** How long to wait for the child processes of killed Python workers to exit. */
   pythonGoneMs: 300,
-  /** For an interpreter to say what it has; a cold disk is slow. */
+  /** Timeout for querying a Python interpreter's packages, which is slow with a cold disk cache. */
   pythonAnswerMs: 60_000,
-  /** Times in a row that Python workers which ended by themselves are started again. */
+  /** Maximum consecutive restarts of Python workers that exit unexpectedly. */
   pythonRestarts: 3,
-  /** A run of Python workers that took longer does not count among those. */
+  /** Python workers that ran longer than this do not count towards `pythonRestarts`. */
   pythonSteadyMs: 60_000,
-  /** Before they are started again. */
+  /** Delay before Python workers are restarted. */
   pythonRestartPauseMs: 1_000,
-  /** Of what Python workers said last, for the message that they ended. */
+  /** How much of the Python workers' last output is quoted when they exit. */
   pythonTailCharacters: 2_000,
 });

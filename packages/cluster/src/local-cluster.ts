@@ -33,7 +33,7 @@ import type { PythonWorkers } from "./python-workers.js";
 export interface LocalClusterOptions {
   /** Number of worker processes; default: one per core. */
   nWorkers?: number | undefined;
-  /** @internal Starts only so many of the workers, each sized as one of `nWorkers`. */
+  /** @internal Starts only this many workers, each sized as if there were `nWorkers`. */
   firstWorkers?: number | undefined;
   /** Tasks that each worker runs at once; default: so that all cores are used. */
   threadsPerWorker?: number | undefined;
@@ -84,7 +84,7 @@ const ofCluster = Object.keys({
 
 const logLevels = ["debug", "info", "warn", "error", "silent"];
 
-/** What all workers of a cluster have in common. */
+/** The options shared by all workers of a cluster. */
 type WorkerTemplate = Omit<WorkerServerOptions, "name">;
 
 /**
@@ -105,13 +105,13 @@ export class LocalCluster implements Cluster {
   #scheduler!: HostedScheduler;
   #entry: DirectoryEntry | undefined;
   readonly #nannies: NannyServer[] = [];
-  /** The shares of the GPUs that no worker has. */
+  /** The groups of GPUs that are not assigned to a worker. */
   #freeGpus: (readonly string[])[] = [];
   #python: PythonWorkers | undefined;
   #started = 0;
   #hadWorker = false;
   #keepsAlive = true;
-  /** The last change of size; changes follow each other. */
+  /** The latest scaling operation. Each operation waits for the previous one. */
   #scaling: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
 
@@ -130,7 +130,7 @@ export class LocalCluster implements Cluster {
     return this.#worker.security;
   }
 
-  /** @internal For who wants to send it to a task, or to return it. */
+  /** @internal The advice shown when a user tries to send the cluster to a task or return it from one. */
   get [Symbol.for("acme.advice")]() {
     return "await Client.connect() inside of the function connects to the cluster that runs it";
   }
@@ -162,8 +162,8 @@ export class LocalCluster implements Cluster {
     warnInTask("a cluster on its own machine");
     const cores = availableParallelism();
     const shape = shapeOf(options, cores);
-    // Worker processes load their code while everything that they wait for comes into being. That
-    // takes a core too: with a worker on each, the first result would wait for the last of them.
+    // Spawn workers now, so that they load their code while the scheduler starts. Leave one core free for
+    // the scheduler's start, which would otherwise compete with the workers and delay the first result.
     const { firstWorkers = shape.nWorkers } = options;
     const spares = await spawnWorkers(Math.min(firstWorkers, Math.max(cores - 1, 1)));
     try {
@@ -173,7 +173,7 @@ export class LocalCluster implements Cluster {
     }
   }
 
-  /** Takes those of the spares that become workers. */
+  /** Starts the cluster with already spawned processes. Removes those that become workers from `spares`. */
   static async #startAround(
     spares: ChildProcess[],
     options: LocalClusterOptions,
@@ -182,7 +182,7 @@ export class LocalCluster implements Cluster {
     const { logLevel = "warn", onLog, validate, python } = options;
     const security = await securityOf(options);
     const listen = [listenAddress(security)];
-    // Everybody gets ready at the same time; workers are told where the scheduler is.
+    // The scheduler and the workers start in parallel. Workers receive its address once it is known.
     const { hostScheduler } = await import("@acme/scheduler/host");
     const httpAddress = "127.0.0.1:0";
     const starting = hostScheduler({ listen, security, httpAddress, logLevel, validate }, onLog);
@@ -326,7 +326,7 @@ export class LocalCluster implements Cluster {
     });
     this.#nannies.push(nanny);
     if (!this.#keepsAlive) nanny.unref();
-    // One that gave up is not there any more: the next `scale` makes up for it.
+    // Forget a nanny that has given up, so that the next `scale()` replaces it.
     void nanny.ended.then((code) => {
       if (gpus !== undefined) this.#freeGpus.push(gpus);
       const index = this.#nannies.indexOf(nanny);
@@ -337,16 +337,16 @@ export class LocalCluster implements Cluster {
     return nanny;
   }
 
-  /** Its clients would wait for ever. */
+  /** Closes the cluster if no worker could start, because its clients would otherwise wait forever. */
   #endIfWorkersCannotStart(): void {
     if (this.#hadWorker || this.#nannies.length > 0 || this.#python !== undefined) return;
     const why = "no worker of the local cluster could start; see their errors on standard error";
     this.#closing ??= this.#close(why);
   }
 
-  /** Nothing is handed over: the whole cluster ends. The scheduler takes its workers along. */
+  /** Shuts down the whole cluster without handing over results. Closing the scheduler also closes its workers. */
   async #close(reason: string): Promise<void> {
-    // Whoever closes it waits for its end, also after `unref()`.
+    // Keep the process alive until the cluster has closed, even after `unref()`.
     const awake = setInterval(() => {}, clusterLimits.closeGraceMs);
     try {
       await this.#end(reason);
@@ -373,9 +373,9 @@ displayAs(LocalCluster, ({ schedulerAddress, nWorkers, dashboardLink: link }) =>
   link,
 }));
 
-/** Until one worker can run tasks, or has had the time to get there. */
+/** Resolves when the first worker is ready, or after `firstWorkerMs`. */
 function firstOf(starting: readonly Promise<NannyServer>[]): Promise<unknown> {
-  // One that cannot listen fails the whole start, which is told elsewhere.
+  // A nanny that cannot listen fails the whole start, and `#scale()` reports that error.
   const ready = starting.map((nanny) => nanny.then((it) => it.ready).catch(() => {}));
   const late = sleep(clusterLimits.firstWorkerMs, undefined, { ref: false });
   return Promise.race([...ready, late]);
@@ -400,7 +400,7 @@ async function spawnWorkers(count: number): Promise<ChildProcess[]> {
   return Array.from({ length: count }, () => spawnWorker(entry));
 }
 
-/** Made in memory, within milliseconds: everything else waits for them. */
+/** Returns the TLS credentials. Certificates are generated in memory, because the whole start waits for them. */
 async function securityOf({ security = true }: LocalClusterOptions): Promise<Security | undefined> {
   if (security === false) {
     const { refuseUnlessEncrypted } = await import("@acme/credentials");
@@ -409,7 +409,7 @@ async function securityOf({ security = true }: LocalClusterOptions): Promise<Sec
   }
   if (security !== true) return security;
   const { makeCertificates } = await import("@acme/credentials/certificates");
-  // They end with the cluster, whatever its program takes for the date and however long it runs.
+  // The certificates are discarded with the cluster, so make them valid whatever the clock says.
   return makeCertificates("local", { fromMs: 0, untilMs: Date.UTC(9999, 0) });
 }
 

@@ -1,5 +1,5 @@
-// Enters a local cluster among the clusters of its user, so that other programs of the same user
-// find it by its address. The cluster itself does not need that, so it never waits for the disk.
+// Registers a local cluster in the user's cluster directory, so that the user's other programs can connect
+// by address. The cluster itself does not need the entry, so its start never waits for the disk.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import type { Certificates, PassingCluster } from "@acme/credentials";
@@ -7,19 +7,19 @@ import { isAcmeError } from "@acme/protocol";
 import type { SchedulerServer } from "@acme/scheduler/host";
 import { clusterLimits } from "./limits.js";
 
-/** What will be written a little later. */
+/** A cluster's directory entry, which is written after a short delay. */
 export class DirectoryEntry {
   readonly #removed = new AbortController();
   readonly #written: Promise<PassingCluster | undefined>;
 
-  /** @param security - with all three parts */
+  /** @param security - must include the CA certificate, the certificate and the key */
   constructor(scheduler: SchedulerServer, security: Security) {
     this.#written = this.#write(scheduler, security as Certificates);
-    // A mistake shows when the cluster ends, not as a rejection that nobody handles.
+    // Avoid an unhandled rejection. `remove()` throws the error when the cluster closes.
     this.#written.catch(() => {});
   }
 
-  /** Removes it, or keeps it from being written. */
+  /** Removes the entry, or cancels it if it has not been written yet. */
   async remove(): Promise<void> {
     this.#removed.abort();
     (await this.#written)?.remove();
@@ -38,7 +38,7 @@ export class DirectoryEntry {
   }
 }
 
-/** A home that cannot be written is no reason for a local cluster to fail. */
+/** Writes the entry. Returns undefined on failure, because a local cluster must work without a writable home. */
 async function enter(
   { createPassingCluster, writeContactFile }: typeof import("@acme/credentials"),
   { id, address, addresses, httpPort, httpToken: token }: SchedulerServer,

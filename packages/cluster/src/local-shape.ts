@@ -1,18 +1,18 @@
-// What a local cluster may be told, and what that makes of it: how many workers of how many threads,
-// with how much memory each. Arithmetic only: what this machine has is given.
+// Validates the options of a local cluster, and computes its number of workers and their threads and
+// memory. Callers pass in the machine's cores and memory.
 import { parseBytes } from "@acme/config/units";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { unknownOption } from "@acme/runtime/text";
 
-/** The local cluster cannot be started, or changed, as asked. */
+/** Thrown when a local cluster cannot be started or scaled as requested. */
 export class LocalClusterError extends AcmeError {
   readonly code = "LOCAL_CLUSTER";
 }
 
 /**
- * A misspelt option would be ignored without a word, and the cluster be another one than was wanted.
+ * Rejects unknown options, so that a misspelt option is not silently ignored.
  *
- * @param prefix - how users reach these options, such as `"python."`
+ * @param prefix - the path of these options in error messages, such as `"python."`
  * @throws LocalClusterError
  */
 export function refuseUnknown(prefix: string, options: object, known: readonly string[]): void {
@@ -37,7 +37,7 @@ export interface PythonWorkersOptions {
   readonly env?: Readonly<Record<string, string>> | undefined;
 }
 
-/** What they may say. */
+/** The valid keys of `PythonWorkersOptions`. */
 export const pythonOptions = Object.keys({
   workers: true,
   executable: true,
@@ -75,8 +75,9 @@ export function checkCount(name: string, value: number, least: 0 | 1): void {
 }
 
 /**
- * @returns bytes of one worker; null: no limit
- * @throws LocalClusterError if the text is no size
+ * Returns the memory limit of each worker in bytes, or null for no limit.
+ *
+ * @throws LocalClusterError if `memoryLimit` is not a valid size
  */
 export function memoryLimitBytes(
   memoryLimit: string | number | undefined,

@@ -1,5 +1,5 @@
-// Unmodified `dask worker`s of a local cluster: one command that looks after its worker processes
-// itself, started again if it ends while the cluster lives. Knows what dask's command takes.
+// Runs the unmodified Python Dask workers of a local cluster. A single `dask worker` command supervises all
+// worker processes, and is restarted if it exits while the cluster is running.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -16,12 +16,12 @@ import { checkCount, LocalClusterError, type PythonWorkersOptions } from "./loca
 interface Site {
   readonly schedulerAddress: string;
   readonly security: Security | undefined;
-  /** A folder of this cluster alone. */
+  /** A folder that only this cluster uses. */
   readonly localDirectory: string;
 }
 
 export class PythonWorkers {
-  /** Why they are not started again. */
+  /** The reason why restarting the workers was given up, if it was. */
   failure: string | undefined;
   readonly #executable: string;
   readonly #words: readonly string[];
@@ -41,10 +41,10 @@ export class PythonWorkers {
   }
 
   /**
-   * Resolves when the command runs; its workers register a little later.
+   * Starts the command. Its workers register with the scheduler shortly after this resolves.
    *
-   * @throws LocalClusterError if the options make no sense, or the interpreter cannot be started or
-   *   lacks dask
+   * @throws LocalClusterError if the options are invalid, or the interpreter cannot be started or lacks
+   *   Dask
    */
   static async start(options: PythonWorkersOptions, site: Site): Promise<PythonWorkers> {
     checkCount("python.workers", options.workers, 1);
@@ -65,28 +65,29 @@ export class PythonWorkers {
     return this.#child?.pid;
   }
 
-  /** This process may end although the command runs, which ends with it. */
+  /** Lets this process exit while the command is running. The command then exits too. */
   unref(): void {
     this.#keepsAlive = false;
     this.#child?.unref();
-    // Node has sockets there.
+    // Node implements these pipes as sockets.
     (this.#child?.stdin as Socket | null | undefined)?.unref();
     (this.#child?.stderr as Socket | null | undefined)?.unref();
   }
 
-  /** Ends the command and with it all its workers. Safe to call again. */
+  /** Stops the command and all its workers. Safe to call twice. */
   async close(): Promise<void> {
     this.#isClosing = true;
     process.off("exit", this.#onExit);
     const child = this.#child;
     if (child === undefined || hasEnded(child)) return;
     const ended = once(child, "exit");
-    // To all at once: the command would ask its workers to end, and they a scheduler that is gone.
+    // Signal the whole group. Otherwise the workers would try to retire through a scheduler that has
+    // closed.
     signalGroup(child?.pid, "SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), clusterLimits.pythonCloseMs);
     await ended;
     clearTimeout(timer);
-    // What is left clears up behind the others, and ends by itself.
+    // Give the remaining helper processes time to clean up and exit on their own.
     const untilMs = performance.now() + clusterLimits.pythonGoneMs;
     while (signalGroup(child?.pid, 0) && performance.now() < untilMs) await sleep(10);
     signalGroup(child?.pid, "SIGKILL");
@@ -95,9 +96,9 @@ export class PythonWorkers {
   async #start(): Promise<void> {
     const child = spawn(this.#executable, this.#words, {
       env: this.#env,
-      // What functions print that are no calls of a map is seen as that of our workers is.
+      // Inherit stdout, so that the output of tasks outside maps is visible, as it is with acme's workers.
       stdio: ["pipe", "inherit", "pipe"],
-      // A group of its own, which ends as one.
+      // Use a separate process group, so that all workers can be killed together.
       detached: true,
     });
     const startedMs = performance.now();
@@ -120,7 +121,7 @@ export class PythonWorkers {
     const lack = await this.#lackOf(child);
     if (lack !== undefined) throw new LocalClusterError(lack);
     const ended = (code: number | null, signal: string | null) => {
-      // Workers that outlive the command have nobody who looks after them.
+      // Kill any workers that outlive the command, since nothing supervises them now.
       signalGroup(child?.pid, "SIGKILL");
       this.#child = undefined;
       if (!this.#isClosing) void this.#ended(String(code ?? signal), startedMs);
@@ -129,12 +130,12 @@ export class PythonWorkers {
     else child.once("exit", ended);
   }
 
-  /** What keeps the interpreter from running workers, as its first line tells; undefined: nothing. */
+  /** Reads the interpreter's version report. Returns why it cannot run workers, or undefined if it can. */
   async #lackOf(child: ChildProcess): Promise<string | undefined> {
     this.#tail = "";
     const signal = AbortSignal.timeout(clusterLimits.pythonAnswerMs);
     const ended = once(child, "close", { signal }).catch(() => {});
-    // Others may have something to say before it.
+    // Other output, such as warnings, may precede the report.
     const answer = /^\{"dask".*\n/m;
     while (!answer.test(this.#tail) && !child.stderr?.readableEnded && !signal.aborted) {
       await Promise.race([once(child.stderr as Socket, "data", { signal }).catch(() => {}), ended]);
@@ -171,7 +172,7 @@ const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean =>
 const installing = (executable: string): string =>
   `${executable} -m pip install --upgrade "dask[distributed]"`;
 
-/** @param line - what the program `workers` says first */
+/** @param line - the JSON version report that the `workers` script prints at its start */
 function lackIn(line: string, executable: string): string | undefined {
   let have: Readonly<Record<string, string | null>>;
   try {
@@ -199,7 +200,7 @@ function wordsOf(options: PythonWorkersOptions, site: Site): string[] {
   return [
     ...["-c", pythonText("workers"), site.schedulerAddress, "--name", "python"],
     ...["--nworkers", `${workers}`, "--nthreads", `${threadsPerWorker}`, "--host", "127.0.0.1"],
-    // It serves metrics without its dashboard too, to everybody who reaches it.
+    // Even without a dashboard, a Dask worker serves unauthenticated metrics, so bind them to loopback.
     ...["--no-dashboard", "--dashboard-address", "127.0.0.1:0"],
     ...["--death-timeout", `${clusterLimits.pythonDeathSeconds}`],
     ...["--local-directory", join(site.localDirectory, "python")],
@@ -208,7 +209,7 @@ function wordsOf(options: PythonWorkersOptions, site: Site): string[] {
   ];
 }
 
-/** dask reads certificates from files. */
+/** Returns the workers' environment. Writes the certificates to files first, since Dask reads only files. */
 async function environmentOf({ schedulerAddress, security, localDirectory }: Site) {
   const { daskEnvironment, makePrivateFolder, pythonFolderEnvironment, writePrivateFile } =
     await import("@acme/credentials");
@@ -224,9 +225,9 @@ async function environmentOf({ schedulerAddress, security, localDirectory }: Sit
     security === undefined ? undefined : { ca: file("ca"), cert: file("cert"), key: file("key") };
   const variables = daskEnvironment(schedulerAddress, files);
   const own = {
-    // What functions print is to be seen when they print it.
+    // Show the output of tasks immediately.
     PYTHONUNBUFFERED: "1",
-    // Functions may start processes, which end with the command as everything else does.
+    // Allow tasks to start child processes. These are still killed with the command's process group.
     DASK_DISTRIBUTED__WORKER__DAEMON: "False",
   };
   return { ...own, ...pythonFolderEnvironment(), ...Object.fromEntries(variables) };
