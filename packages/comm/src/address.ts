@@ -1,5 +1,5 @@
-// Addresses: `scheme://host:port` taken apart and put together, names turned into numbers, and a
-// wildcard host into the addresses that others can reach.
+// Parses and formats `scheme://host:port` addresses, resolves host names, and lists the addresses at which
+// a wildcard listener can be reached.
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
@@ -9,7 +9,7 @@ export type Scheme = "tcp" | "tls" | "ws" | "wss" | "inproc";
 
 export interface Address {
   scheme: Scheme;
-  /** Host without brackets; for inproc the whole rest. May be empty (all interfaces). */
+  /** The host without brackets, or the name of an inproc listener. Empty means all interfaces. */
   host: string;
   port: number;
 }
@@ -17,9 +17,9 @@ export interface Address {
 const schemes: readonly string[] = ["tcp", "tls", "ws", "wss", "inproc"];
 
 /**
- * Takes an address apart.
+ * Parses an address.
  *
- * @throws AddressError if it has no known scheme, or no port (inproc has none)
+ * @throws AddressError if the scheme is unknown, or the port is missing (except for inproc)
  */
 export function parseAddress(address: string): Address {
   const parts = /^([a-z]+):\/\/(.*)$/.exec(address);
@@ -34,19 +34,19 @@ export function parseAddress(address: string): Address {
   return { scheme: scheme as Scheme, host: place[1] ?? place[2] ?? "", port };
 }
 
-/** Puts an address together; IPv6 hosts get brackets, IPv4 inside IPv6 loses its wrapping. */
+/** Formats an address. IPv6 hosts get brackets, and IPv4-mapped IPv6 addresses become plain IPv4. */
 export function formatAddress(scheme: Scheme, host: string, port: number): string {
   const plain = host.startsWith("::ffff:") && isIP(host.slice(7)) === 4 ? host.slice(7) : host;
   return `${scheme}://${urlHost(plain)}:${port}`;
 }
 
-/** A host as it stands before a port: IPv6 has brackets there. */
+/** Formats a host for use in a URL, with brackets around IPv6 addresses. */
 export function urlHost(host: string): string {
-  // Node's own test compiles a pattern that takes 10 ms and more of every start.
+  // Avoids `isIPv6()`, whose regular expression takes 10 ms or more to compile at startup.
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** The numeric form of a host; numeric hosts are not looked up. */
+/** Resolves a host name to an IP address. An IP address is returned unchanged. */
 export async function numericHost(host: string): Promise<string> {
   if (isIP(host) !== 0) return host;
   const found = await lookup(host, { verbatim: false });
@@ -58,13 +58,9 @@ export function isWildcard(host: string): boolean {
   return host === "" || host === "0.0.0.0" || host === "::";
 }
 
-/** True for hosts that only their own machine reaches. */
 export const isLoopback = (host: string): boolean => /^(127\.|::1$|localhost$)/i.test(host);
 
-/**
- * Hosts under which a listener on a wildcard is reached: other machines' way in first, loopback
- * last.
- */
+/** Returns the IP addresses of a wildcard listener: external addresses first, loopback last. */
 export function contactHosts(wildcard: string): string[] {
   const outside: string[] = [];
   for (const entries of Object.values(networkInterfaces())) {

@@ -1,5 +1,5 @@
-// The ways a caller ends a call early, time limits and a signal, as one thing: whatever the
-// call waits for at that moment is stopped.
+// Combines the timeouts and the abort signal of an RPC call. When any of them fires, it interrupts the step
+// that the call is waiting for.
 import type { AcmeError } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
 import { RpcAbortedError, RpcTimeoutError } from "./errors.js";
@@ -7,7 +7,7 @@ import type { CallOptions } from "./rpc-types.js";
 import type { Connection } from "./types.js";
 
 export class CallDeadline {
-  /** Why the call was ended, once it was. */
+  /** The timeout or abort error. Undefined until the deadline has fired. */
   error: AcmeError | undefined;
   readonly #stopListening: (() => void) | undefined;
   readonly #late: (afterMs: number) => void;
@@ -24,24 +24,24 @@ export class CallDeadline {
     else if (signal) this.#stopListening = onAbort(signal, abort);
   }
 
-  /** From now on the deadline calls this; at once if it has passed. */
+  /** Sets the function to call when the deadline fires. Calls it at once if the deadline has already fired. */
   stops(stop: (error: AcmeError) => void): void {
     this.#stop = stop;
     if (this.error !== undefined) stop(this.error);
   }
 
-  /** It also passes when nothing moves on the connection for so long. */
+  /** Also fires the deadline if the connection makes no progress for `stallMs`. */
   watch(connection: Connection, stallMs: number): void {
     this.#stopWatching = connection.onStall(stallMs, () => this.#late(stallMs));
   }
 
-  /** It has passed, and the call gets so much more time. */
+  /** Gives the call a grace period after the deadline has fired, and then calls `stop`. */
   extend(timeoutMs: number, stop: () => void): void {
     this.end();
     this.#timer = new Timer(stop, timeoutMs);
   }
 
-  /** The call is over; nothing is stopped any more. */
+  /** Cancels all timers and listeners, once the call has finished. */
   end(): void {
     this.#stop = undefined;
     this.#timer?.clear();

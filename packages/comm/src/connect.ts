@@ -1,7 +1,6 @@
-// The way out: from an address to a connection that has shaken hands, within one time limit.
-// Which socket an address means is left to socket-connect, ws-connect and inproc; what is said over
-// the connection, and connecting again once it was lost, is for others. Corresponds to `connect` in
-// dask's distributed/comm/core.py.
+// Opens an outgoing connection on any transport and performs the handshake, with retries under one overall
+// timeout. Callers handle reconnecting after a connection is lost. Corresponds to `connect` in Dask's
+// distributed/comm/core.py.
 
 import { setTimeout as delay } from "node:timers/promises";
 import { type AcmeError, isAcmeError } from "@acme/protocol";
@@ -17,18 +16,18 @@ import { checkSecurity, isEncrypted } from "./security.js";
 import { explainHangUp, ownValidity, tlsFailure } from "./tls-errors.js";
 import type { Connection, ConnectOptions, Security, Transport } from "./types.js";
 
-/** Back-off between tries: dask's, with jitter. */
+/** The backoff between attempts follows Dask's, with jitter. */
 const firstPauseMs = 10;
 const pauseGrowth = 1.5;
 const pauseMaxMs = 1000;
 
 /**
- * Connects and shakes hands.
+ * Connects to an address and performs the handshake.
  *
  * @param address - `tcp://`, `tls://`, `ws://`, `wss://host:port` or `inproc://name`
- * @param options - time limit in milliseconds, certificates, memory for large frames
- * @throws ConnectError, HandshakeError, TlsRequiredError, TlsError, AddressError; what the signal gives as
- *   its reason if that is an acme error, else ConnectError
+ * @param options - the timeout, TLS credentials and an allocator for large frames
+ * @throws ConnectError, HandshakeError, TlsRequiredError, TlsError, AddressError. On abort, throws the
+ *   signal's reason if that is an acme error, and otherwise ConnectError.
  * @example
  * ```ts
  * const connection = await connect("tcp://127.0.0.1:8786", { timeoutMs: 5000 });
@@ -63,7 +62,7 @@ export async function connect(address: string, options: ConnectOptions = {}): Pr
 class Attempt {
   readonly signal: AbortSignal;
   readonly #address: string;
-  /** Of encrypted connections. */
+  /** Undefined unless the connection is encrypted. */
   readonly #security: Security | undefined;
   readonly #callerSignal: AbortSignal | undefined;
   readonly #timeoutMs: number;
@@ -81,7 +80,7 @@ class Attempt {
     this.signal = signal ? AbortSignal.any([signal, this.#late.signal]) : this.#late.signal;
   }
 
-  /** Remembers why a try failed; being stopped is no reason of its own. */
+  /** Records why an attempt failed, and throws after an abort or timeout. An abort keeps the earlier error. */
   failed(error: unknown): void {
     if (!this.signal.aborted || this.#lastError === undefined) this.#lastError = error;
     if (this.signal.aborted) throw this.failure();
@@ -103,12 +102,12 @@ class Attempt {
     return refused ?? new ConnectError(this.#address, this.#explain(cause), { cause });
   }
 
-  /** Nobody will take the own certificate, whatever is tried. */
+  /** Whether our own certificate is expired or not yet valid, so that retrying cannot help. */
   get isHopeless(): boolean {
     return this.#security !== undefined && ownValidity(this.#security) !== undefined;
   }
 
-  /** Node's servers refuse a certificate by hanging up. */
+  /** Describes a failure. A reset may mean a rejected certificate, since Node's servers just disconnect then. */
   #explain(cause: unknown): string {
     const hungUp = (cause as { code?: unknown }).code === "ECONNRESET";
     return hungUp && this.#security !== undefined ? explainHangUp(this.#security) : explain(cause);
@@ -126,7 +125,7 @@ class Attempt {
 
 const tlsHint = "if it expects tls, write tls:// or wss://";
 
-/** A listener hangs up on a handshake that takes too long, which looks like a refused certificate. */
+/** The listener disconnected because the handshake was too slow. Unlike a rejected certificate, this is retried. */
 class SlowHandshake extends Error {
   constructor(cause?: unknown) {
     super("the handshake timed out; is this machine or the other one overloaded?", { cause });
@@ -141,7 +140,7 @@ async function tryOnce(
   signal.throwIfAborted();
   const { handshakeTimeoutMs: timeoutMs } = { ...commLimits, ...options.limits };
   const startMs = performance.now();
-  // Half of it: the listener's timer may count from before it was stalled itself.
+  // Use half the timeout: if the listener was stalled, its timer may count from before the stall.
   const isSlow = () => performance.now() - startMs >= timeoutMs / 2;
   const transport = await openTransport(parsed, options, signal).catch((error) => {
     throw /^(ECONNRESET|EPIPE)$/.test(error?.code) && isSlow() ? new SlowHandshake(error) : error;
@@ -157,7 +156,7 @@ async function tryOnce(
       hangUpMeans: () => (isEncrypted(parsed) ? explainHangUp(options.security) : tlsHint),
     });
     if (performance.now() - openMs < timeoutMs) return connection;
-    // The listener's hello has come, but it may have given up waiting for ours.
+    // The listener's handshake has arrived, but the listener may have timed out waiting for ours.
     connection.abort("the handshake timed out");
     throw new SlowHandshake();
   } catch (error) {
@@ -185,7 +184,7 @@ async function openTransport(
   return connectWebSocket(address, options, signal);
 }
 
-/** A name look-up cannot be stopped, but nobody needs to wait for it. */
+/** Rejects as soon as the signal aborts. Used for DNS lookups, which cannot be cancelled. */
 function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason);

@@ -1,10 +1,9 @@
-// Logs what connections report. Strangers can cause such entries, so each kind has a rate limit.
-// It must not know where entries go.
+// Logs connection events. Unauthenticated peers can cause them, so each kind of event is rate-limited.
 import type { Logger } from "@acme/runtime";
 import { type CommLimits, commLimits } from "./limits.js";
 import type { CommLogEntry } from "./types.js";
 
-/** Writes an entry of a connection to the log of its owner. */
+/** Writes a connection's log entry to a logger. */
 export function logComm(logger: Logger, { level, message, error, ...fields }: CommLogEntry): void {
   logger[level](error === undefined ? fields : { ...fields, err: error }, message);
 }
@@ -12,12 +11,12 @@ export function logComm(logger: Logger, { level, message, error, ...fields }: Co
 interface Budget {
   windowEndsMs: number;
   used: number;
-  /** Entries left out since the window began. */
+  /** Number of entries suppressed in the current window. */
   leftOut: number;
   timer: NodeJS.Timeout | undefined;
 }
 
-/** Where entries go that pass, and where is said how many did not. */
+/** Options of `limitRate`. `write` receives the allowed entries, and `sumUp` a count of the suppressed ones. */
 export interface RateOptions<E> {
   readonly write: (entry: E) => void;
   readonly sumUp: (event: string, message: string) => void;
@@ -25,10 +24,9 @@ export interface RateOptions<E> {
 }
 
 /**
- * Passes entries on until one kind (`event`) has used up its budget of a window; what is left out
- * is summed up in one line at the window's end.
+ * Returns a log function that allows a limited number of entries per `event` in each time window.
+ * Suppressed entries are summarized in one line when the window ends.
  *
- * @param options - takes the entries that pass, and the sums
  * @example
  * ```ts
  * const onLog = limitRate<CommLogEntry>({

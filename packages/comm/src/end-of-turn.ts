@@ -1,8 +1,7 @@
-// Everything sent in one event-loop turn leaves together: streams and connections with something
-// queued are flushed once, in the check phase that follows. No timers; it must not know what is
-// flushed.
+// Batches the writes of one event-loop turn. Streams and connections with queued messages are flushed
+// together in a single `setImmediate` callback.
 
-/** Something that has bytes to hand over at the end of the turn. */
+/** A stream or connection with output to write at the end of the turn. */
 export interface Flushable {
   flush(): void;
 }
@@ -16,7 +15,7 @@ export function flushAfterTurn(item: Flushable): void {
 
 function flushWaiting(): void {
   try {
-    // The list grows while a flushed stream hands its array to a connection.
+    // The list can grow during this loop, because flushing a stream queues a message on its connection.
     for (let i = 0; i < waiting.length; i++) waiting[i]!.flush();
   } finally {
     waiting = [];

@@ -1,11 +1,11 @@
-// dask's reply of a handler that threw, made and read. What an exception looks like inside is the
-// business of whoever encodes it; the default carries name, message and stack only.
+// Builds and parses Dask's `uncaught-error` reply, which is sent when a handler throws. The caller chooses
+// how the exception is encoded; the default encoding has only its name, message and stack.
 import type { Pickled, Serialized, WireMap, WireValue } from "@acme/protocol";
 import { RpcError } from "./errors.js";
 
 const uncaught = "uncaught-error";
 
-/** The reply that tells a caller about an error. */
+/** Builds the reply that reports an error to the caller. */
 export function errorReply(
   error: unknown,
   encode: (error: unknown) => Serialized | Pickled,
@@ -19,7 +19,7 @@ export function errorReply(
   };
 }
 
-/** Reads an error reply; undefined if the reply is none. */
+/** Converts an error reply to an `RpcError`. Returns undefined for any other reply. */
 export function rpcErrorOf(
   reply: WireValue,
   call: { address: string; op: string },

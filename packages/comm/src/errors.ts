@@ -1,8 +1,8 @@
-// Operating errors of connections and calls. Each message says what happened, where, and what to
-// do next; `code` is what programs look at.
+// The errors of connections and RPC calls. Each message says what happened, where, and what to do next.
+// Programs should check `code`.
 import { AcmeError } from "@acme/protocol";
 
-/** What went wrong at one address. */
+/** Base class of errors that concern one address. */
 abstract class AtAddressError extends AcmeError {
   readonly address: string;
 
@@ -12,7 +12,7 @@ abstract class AtAddressError extends AcmeError {
   }
 }
 
-/** An address cannot be read, or names a transport that does not exist. */
+/** Thrown when an address is malformed or has an unknown scheme. */
 export class AddressError extends AtAddressError {
   readonly code = "BAD_ADDRESS";
 
@@ -56,10 +56,10 @@ export class ConnectionClosedError extends AcmeError {
   }
 }
 
-/** The peer did not say hello as dask's peers do. */
+/** Thrown when the peer does not complete Dask's handshake. */
 export class HandshakeError extends AtAddressError {
   readonly code = "HANDSHAKE_FAILED";
-  /** The peer answered in another protocol: trying again is of no use. */
+  /** Whether the peer answered in a different protocol, in which case retrying cannot help. */
   readonly speaksOther: boolean;
 
   constructor(
@@ -81,7 +81,7 @@ export class TlsRequiredError extends AtAddressError {
   }
 }
 
-/** A peer answered in TLS what was no TLS; told to the handshake as a fault of the bytes. */
+/** The peer answered plaintext with TLS. The handshake converts this to a `TlsRequiredError`. */
 export class TlsExpectedError extends AcmeError {
   readonly code = "TLS_EXPECTED";
 
@@ -90,7 +90,7 @@ export class TlsExpectedError extends AcmeError {
   }
 }
 
-/** The two sides cannot agree on TLS; trying again is of no use. */
+/** Thrown when TLS negotiation fails. Retrying cannot help. */
 export class TlsError extends AtAddressError {
   readonly code = "TLS_FAILED";
 
@@ -127,18 +127,18 @@ export class RpcAbortedError extends AtAddressError {
   }
 }
 
-/** What a peer told about an error in its handler. */
+/** A peer's description of an error in its handler. */
 export interface RemoteFailure {
   readonly address: string;
   readonly op: string;
-  /** The peer's own words, one line or more. */
+  /** The peer's error message, which may have several lines. */
   readonly remoteText: string;
   readonly remoteTraceback: string;
-  /** `Serialized` (or bytes, from dask) exception as received; opened by whoever can. */
+  /** The undecoded exception: a `Serialized`, or bytes if it came from Dask. */
   readonly exception: unknown;
 }
 
-/** The peer's handler of a call threw. */
+/** Thrown when the peer's handler for a call has thrown. */
 export class RpcError extends AtAddressError implements RemoteFailure {
   readonly code = "RPC_FAILED";
   readonly op: string;

@@ -1,40 +1,40 @@
-// Hands out V8's collector of garbage, which node keeps to itself, to threads that have a reason to
-// collect. When that is must not be known here. An entry of its own: executors load nothing else of comm.
+// Gives access to V8's garbage collector without starting Node with `--expose-gc`. This is a separate entry
+// point, so that executors need not load the rest of the package.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Collects garbage in this thread: all of it, or with `minor` the young generation. */
+/** Runs a full garbage collection in this thread, or collects only the young generation with `minor`. */
 export type GarbageCollector = (options?: { readonly type: "major" | "minor" }) => void;
 
 let collector: GarbageCollector | undefined;
-/** Flags are those of all threads: another one may take this one back before it is read here. */
+/** V8 flags are shared by all threads. Retries are needed because another thread may clear the flag first. */
 const triesMax = 1_000;
 
 /**
- * The collector of `--expose-gc`. In a process without that flag, it is set for as long as it takes to
- * get the function.
+ * Returns the `gc` function of `--expose-gc`. If that flag is off, sets it just long enough to get the
+ * function.
  *
- * @throws where the engine is not V8, or keeps it to itself
+ * @throws if the engine is not V8 or does not expose its collector
  * @example
  * ```ts
  * garbageCollector()();
  * ```
  */
 export function garbageCollector(): GarbageCollector {
-  // If it is there, the flag is the user's, however it was given, and stays.
+  // If the collector is already exposed, the user has set the flag, so leave it set.
   collector ??= (globalThis.gc as GarbageCollector | undefined) ?? exposedCollector();
   for (let tries = 0; collector === undefined; tries++) {
     if (tries === triesMax) throw new Error("this engine does not expose its garbage collector");
     setFlagsFromString("--expose-gc");
     collector = exposedCollector();
-    // Threads start in half the time under V8's usual settings, for which alone node keeps its own
-    // code compiled.
+    // Restore the flag. Node's code cache, which halves the startup time of threads, is valid only with
+    // V8's default flags.
     setFlagsFromString("--no-expose-gc");
   }
   return collector;
 }
 
-/** Asks a new context, which has the collector while the flag is set; `--expose-gc-as` renames it. */
+/** Gets `gc` from a new context, where it exists if the flag is set. `--expose-gc-as` changes its name. */
 function exposedCollector(): GarbageCollector | undefined {
   const [, name = "gc"] = /--expose[-_]gc[-_]as=(\S+)/.exec(process.execArgv.join(" ")) ?? [];
   return runInNewContext("globalThis")[name] as GarbageCollector | undefined;

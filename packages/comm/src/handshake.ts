@@ -1,5 +1,5 @@
-// The first message of every connection, both ways at once, as dask's peers do it. We never agree
-// on compression, so nothing that passes through us is ever compressed for us.
+// Dask's handshake: the first message of a connection, which both sides send at the same time. We offer no
+// compression, so peers never compress their messages to us.
 import { acmeProtocol, isAcmeError, type WireValue } from "@acme/protocol";
 import { ConnectionClosedError, HandshakeError, TlsRequiredError } from "./errors.js";
 import type { Connection } from "./types.js";
@@ -8,7 +8,7 @@ const foreign =
   "the peer does not speak dask's protocol; is it the port of another program, or one " +
   "for http such as a dashboard's?";
 
-/** dask's fields, and which of ours we are; dask's peers read past that. */
+/** Our handshake: Dask's fields, and acme's protocol version, which Dask ignores. */
 const ours = {
   compression: null,
   python: [3, 11, 2],
@@ -17,19 +17,19 @@ const ours = {
 };
 
 export interface HandshakeOptions {
-  /** How long the peer may take. */
+  /** How long to wait for the peer's handshake. */
   readonly timeoutMs: number;
-  /** Why a peer may have hung up without a word, if more is known than that. */
+  /** Returns a likely reason why the peer disconnected without answering, for the error message. */
   readonly hangUpMeans?: (() => string) | undefined;
 }
 
 /**
- * Says hello and waits for the peer's hello. On failure the connection is aborted.
+ * Sends our handshake and waits for the peer's. Aborts the connection on failure.
  *
- * @param connection - a fresh connection
- * @param address - how the caller calls the peer, for messages
- * @returns whether the peer is one of ours
- * @throws HandshakeError, TlsRequiredError if the peer answers in TLS
+ * @param connection - a new connection
+ * @param address - the peer's address, for error messages
+ * @returns whether the peer speaks our version of acme's protocol
+ * @throws HandshakeError; TlsRequiredError if the peer answers in TLS
  */
 export async function shakeHands(
   connection: Connection,
@@ -37,7 +37,8 @@ export async function shakeHands(
   { timeoutMs, hangUpMeans }: HandshakeOptions,
 ): Promise<boolean> {
   const late = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
-  // If this process was stalled, the answer is there: timers run before sockets are read.
+  // Timers run before sockets are read, so poll once more: the answer may have arrived while we were
+  // stalled.
   let lastLook: NodeJS.Immediate | undefined;
   const timer = setTimeout(() => {
     lastLook = setImmediate(() => connection.abort(late));

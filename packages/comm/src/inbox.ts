@@ -1,5 +1,5 @@
-// Messages that arrived and that nobody has read yet, counted so that a connection can stop taking
-// more. It must not know where they come from.
+// The queue of received but unread messages. It tracks their number and size, so that the connection can
+// apply backpressure.
 import type { WireValue } from "@acme/protocol";
 import type { CommLimits } from "./limits.js";
 
@@ -11,7 +11,7 @@ interface Batch {
 export class Unread {
   readonly #limits: CommLimits;
   #batches: Batch[] = [];
-  /** Messages of the first batch that are read already. */
+  /** Number of messages already taken from the first batch. */
   #taken = 0;
   #count = 0;
   #bytes = 0;
@@ -34,7 +34,7 @@ export class Unread {
     this.#bytes += bytes;
   }
 
-  /** The oldest message; only when there is one. */
+  /** Removes and returns the oldest message. The queue must not be empty. */
   take(): WireValue {
     const batch = this.#batches[0]!;
     const message = batch.messages[this.#taken]!;

@@ -1,6 +1,6 @@
-// Public API of this package; nothing else is reachable from outside.
+// The public API of this package.
 
-// These live in @acme/runtime, and stay here for programs written against earlier versions.
+// Re-exported from @acme/runtime for programs written against earlier versions.
 export {
   type Logger,
   type LogRecord,

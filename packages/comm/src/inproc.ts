@@ -7,10 +7,10 @@ const listeners = new Map<string, Accept>();
 let lastName = 0;
 
 /**
- * Registers a name of this process.
+ * Registers an in-process listener.
  *
- * @param name - empty or "0" for a fresh one
- * @returns the name taken
+ * @param name - the listener's name, or "" or "0" to generate one
+ * @returns the registered name
  */
 export function listenInproc(name: string, accept: Accept): string {
   lastName += 1;
@@ -25,7 +25,7 @@ export function stopInproc(name: string): void {
   listeners.delete(name);
 }
 
-/** The near end of a new link; the far end has been given to the listener. */
+/** Creates a pair of transports, passes one to the listener, and returns the other. */
 export function connectInproc(name: string): Transport {
   const address = `inproc://${name}`;
   const accept = listeners.get(name);
@@ -58,7 +58,7 @@ class InprocTransport implements Transport {
     this.peerAddress = peerAddress;
   }
 
-  /** What the other end has not taken yet. */
+  /** Bytes that the other end has not read yet. */
   get writableLength(): number {
     return this.peer?.unreadBytes ?? 0;
   }
@@ -95,10 +95,10 @@ class InprocTransport implements Transport {
     this.#schedule();
   }
 
-  /** Nothing outside this process is waited for. */
+  /** Does nothing, since there is no socket that could keep the process alive. */
   keepAlive(): void {}
 
-  // Messages take no time here, so all waiting is a stall.
+  // Transfers are instantaneous, so any time spent waiting counts as a stall.
   onStall(stallMs: number, callback: () => void): () => void {
     const timer = setTimeout(callback, stallMs);
     return () => clearTimeout(timer);
@@ -118,7 +118,7 @@ class InprocTransport implements Transport {
     this.#schedule();
   }
 
-  /** Never at once: a peer must not run inside the sender's call. */
+  /** Delivers asynchronously, so that the receiver's code never runs inside the sender's call. */
   #schedule(): void {
     if (this.#isScheduled || this.#isPaused || this.#sink === undefined || this.#isOver) return;
     if (this.#inbox.length === 0 && !this.#isEnding) return;

@@ -1,4 +1,4 @@
-// Every bound of this package by name. Limits of the wire format itself are `wireLimits` in
+// The limits and timeouts of this package. For limits of the wire format, see `wireLimits` in
 // @acme/protocol.
 
 const KiB = 2 ** 10;
@@ -10,38 +10,38 @@ const defaults = {
   queuedBytes: GiB,
   /** `drained()` resolves at or below this. */
   drainedBytes: MiB,
-  /** Unread messages after which a connection stops taking bytes from the network. */
+  /** A connection stops reading from the network when it holds this many unread messages. */
   unreadMessages: 4096,
-  /** The same in bytes. */
+  /** A connection also stops reading when its unread messages reach this size. */
   unreadBytes: 64 * MiB,
-  /** Documents of messages, which take time to read, after which others have their turn. */
+  /** Bytes of msgpack that a connection decodes before it yields to the event loop. */
   documentBytesPerTurn: MiB,
-  /** Frames below this are gathered into one buffer for the operating system. */
+  /** Frames smaller than this are copied into one buffer before they are written. */
   gatherFrameBytes: 16 * KiB,
-  /** What a TLS socket encrypts at once. */
+  /** The most data that a TLS socket encrypts at once. */
   tlsPieceBytes: 256 * KiB,
   connectTimeoutMs: 30_000,
   handshakeTimeoutMs: 10_000,
-  /** After `close()`: a link is cut when nothing moves, or the peer does not end, for that long. */
+  /** After `close()`, the socket is destroyed if writing stalls, or the peer does not close, for this long. */
   closeTimeoutMs: 5_000,
-  /** Waiting connections of a listener that the operating system holds (dask's 2048). */
+  /** The listen backlog, as in Dask. */
   backlog: 2048,
-  /** Open connections of one rpc pool (dask's 512). */
+  /** Maximum open connections per RPC pool, as in Dask. */
   poolConnections: 512,
-  /** Connections that a pool is making to one address at a time. */
+  /** Maximum connections that a pool opens to one address at the same time. */
   poolConnecting: 4,
-  /** Calls that wait for a connection of the pool. */
+  /** Maximum calls waiting for a connection from the pool. */
   poolWaiting: 2 ** 20,
-  /** For a connection that a pool was making when its call ended; the next call may have it. */
+  /** How long a pool keeps connecting after the call has ended, so that the next call can use the connection. */
   poolLeftOverMs: 1_000,
-  /** For the reply to a request that was withdrawn; then its connection is cut. */
+  /** How long to wait for the reply to a withdrawn request before aborting its connection. */
   withdrawTimeoutMs: 5_000,
-  /** Log entries of one kind that pass in one window; the others are counted. */
+  /** Log entries allowed per kind and window. Further entries are only counted. */
   logEntries: 20,
   logWindowMs: 10_000,
 };
 
-/** Bounds of connections, listeners and the rpc pool; the units are in the names. */
+/** The limits of connections, listeners and the RPC pool. */
 export type CommLimits = Readonly<typeof defaults>;
 
 export const commLimits: CommLimits = Object.freeze(defaults);

@@ -1,5 +1,5 @@
-// The way in: a listener for any transport, whose connections are handed over once they have
-// shaken hands. A peer that fails to is one log line and nothing more.
+// Accepts incoming connections on any transport, and passes them on after the handshake. A failed handshake
+// is only logged.
 
 import { parseAddress } from "./address.js";
 import { ListenError } from "./errors.js";
@@ -12,11 +12,11 @@ import { checkSecurity } from "./security.js";
 import type { Listener, ListenOptions, Transport } from "./types.js";
 
 /**
- * Accepts connections.
+ * Listens for connections.
  *
- * @param address - as for {@link connect}; port 0 takes a free one; an empty host, `0.0.0.0` or
- *   `[::]` listens on all interfaces
- * @param options - `onConnection`, certificates, memory for large frames, where log entries go
+ * @param address - as for {@link connect}. Port 0 picks a free port. An empty host, `0.0.0.0` or `[::]`
+ *   listens on all interfaces.
+ * @param options - `onConnection`, TLS credentials, an allocator for large frames and a log callback
  * @throws ListenError, AddressError, TlsRequiredError
  * @example
  * ```ts
@@ -52,10 +52,10 @@ async function welcome(transport: Transport, options: ListenOptions): Promise<vo
   } catch (caught) {
     const error = caught as Error;
     const info = await connection.closed;
-    // Bytes that are no message have been reported by the connection itself.
+    // The connection has already logged malformed data.
     if (info.error?.code === "WIRE_FORMAT" || info.error?.code === "LIMIT_EXCEEDED") return;
     const { message } = error;
-    // Who hangs up has changed its mind, or was ended: a job that was cancelled as it started.
+    // It is normal for a peer to disconnect here, for example when its job is cancelled as it starts.
     const level = info.by === "us" ? "warn" : "info";
     options.onLog?.({ level, event: "handshake-failed", message, peerAddress, error });
     return;
@@ -63,7 +63,11 @@ async function welcome(transport: Transport, options: ListenOptions): Promise<vo
   options.onConnection(connection);
 }
 
-/** @throws ListenError of the last address, if all are taken; at once for any other failure */
+/**
+ * Listens on the first address whose port is free.
+ *
+ * @throws ListenError if all ports are in use, or immediately for any other failure
+ */
 export async function listenSomewhere(
   addresses: string | readonly string[],
   options: ListenOptions,

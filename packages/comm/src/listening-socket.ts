@@ -1,5 +1,5 @@
-// Listening sockets of tcp, tls, ws and wss. On an encrypted port the first byte tells plaintext
-// at once: such a peer is cut off and the log says how to connect.
+// Listening sockets for tcp, tls, ws and wss. An encrypted port detects a plaintext peer by its first byte,
+// disconnects it, and logs how to connect properly.
 
 import { once } from "node:events";
 import { createServer as createTcpServer, type Server, type Socket } from "node:net";
@@ -22,7 +22,7 @@ import type { Accept, Listener, ListenOptions, Take } from "./types.js";
 
 /** First byte of every TLS connection: the record type of a handshake. */
 const tlsFirstByte = 0x16;
-/** For a peer that speaks no TLS to read that it should. */
+/** How long a plaintext peer has to read the TLS alert before its socket is destroyed. */
 const lingerMs = 200;
 
 export async function listenServer(
@@ -38,7 +38,8 @@ export async function listenServer(
     const host = isWildcard(parsed.host)
       ? parsed.host || "0.0.0.0"
       : await numericHost(parsed.host);
-    // Else the processes of `node:cluster` share one port, and each gets connections of the others.
+    // Without `exclusive`, the processes of `node:cluster` would share a port and get each other's
+    // connections.
     server.listen({ host, port: parsed.port, backlog: limits.backlog, exclusive: true });
     await once(server, "listening");
   } catch (error) {
@@ -60,13 +61,13 @@ function makeListener(server: Server, scheme: Scheme, options: ListenOptions): L
   const close = (): Promise<void> =>
     new Promise((resolve) => {
       server.close();
-      // Connections live on, and server.close() would wait for them; the port is free at once.
+      // The port is free at once. Do not wait for the close event, which waits for all open connections.
       setImmediate(resolve);
     });
   return { address, addresses, unref: () => void server.unref(), close };
 }
 
-/** From an accepted tcp socket to a transport, through TLS and the websocket upgrade as needed. */
+/** Returns a function that turns an accepted TCP socket into a transport, adding TLS and WebSocket as needed. */
 async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept): Promise<Take> {
   const isWs = scheme === "ws" || scheme === "wss";
   const last = isWs
@@ -79,7 +80,7 @@ async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept):
 
 function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
   const limits = { ...commLimits, ...options.limits };
-  // A socket that is closed has forgotten whose it was.
+  // Remember peer addresses, because a closed socket no longer reports them.
   const peers = new WeakMap<Socket, string>();
   const refuse = (event: string, why: string, socket: Socket, error?: Error): void => {
     const peerAddress = peers.get(socket) ?? formatAddress(scheme, "unknown", 0);
@@ -119,11 +120,11 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
   };
 }
 
-/** What TLS was begun on. Node has no documented way back to it, and tells of a failure only above. */
+/** Returns the TCP socket under a TLS socket, which is all that error events provide. `_parent` is undocumented. */
 const acceptedOf = (socket: TLSSocket): Socket =>
   (socket as { readonly _parent?: Socket })._parent ?? socket;
 
-/** Ends at once, in TLS: a socket that is destroyed with bytes unread would lose the answer. */
+/** Sends a TLS alert and closes. Drains the input, since destroying a socket with unread data loses the alert. */
 function dismiss(socket: Socket): void {
   socket.setTimeout(0);
   socket.end(noTlsAlert);

@@ -1,5 +1,5 @@
-// Which of this machine's addresses another machine sees, as the routing table says. Sends nothing,
-// and knows no protocol of ours.
+// Finds the address at which other machines can reach this one, from the routing table and the network
+// interfaces.
 
 import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
@@ -8,15 +8,15 @@ import { hostname, networkInterfaces } from "node:os";
 import { AcmeError } from "@acme/protocol";
 import { isLoopback } from "./address.js";
 
-/** Any port will do: a datagram socket that is connected has only looked up its route. */
+/** Any port will do: connecting a UDP socket only looks up the route, and sends nothing. */
 const anyPort = 9;
 
 /**
- * The address of this machine on the way to another one. A machine with several networks has
- * several addresses, and not all can be reached from everywhere.
+ * Returns the local address that is used to reach a host. A machine on several networks has several
+ * addresses, and not all of them are reachable from everywhere.
  *
  * @param host - name or address of the other machine
- * @throws the system's error if the name is unknown or there is no way
+ * @throws the system's error if the name is unknown or there is no route
  * @example
  * ```ts
  * await addressTowards("127.0.0.1"); // "127.0.0.1"
@@ -37,8 +37,8 @@ export async function addressTowards(host: string): Promise<string> {
 }
 
 /**
- * An address under which other machines can reach this one: that on the way to the first of them that is
- * not this machine itself, else any of the network, else loopback.
+ * Returns an address at which other machines can reach this one. Prefers the first non-loopback address
+ * that routes to one of `others`, then any external IPv4 address, and finally loopback.
  *
  * @example
  * ```ts

@@ -1,9 +1,8 @@
-// One array message in the making, joined from the bytes of messages that are already encoded:
-// msgpack needs only the array's own header in front. Placeholders number the frames of a message,
-// so only one part with payloads fits into a batch.
+// Joins already encoded messages into one array message, for which msgpack needs only an array header in
+// front. Placeholders refer to payload frames by position, so only one part of a batch may have payloads.
 import { assert } from "@acme/protocol";
 
-/** A batch larger than this is sent as it is and a new one begun. */
+/** A new batch is started when the current one would exceed this size. */
 const batchBytesMax = 8 * 2 ** 20;
 
 export class StreamBatch {
@@ -11,7 +10,7 @@ export class StreamBatch {
   #payload: readonly Uint8Array[] = [];
   #count = 0;
   #bytes = 0;
-  /** The frames of the only part, if it is an array message that can be sent as it came. */
+  /** The original frames if the batch consists of a single array message, which can be sent unchanged. */
   #whole: readonly Uint8Array[] | undefined;
 
   /** Messages in the batch. */
@@ -23,12 +22,12 @@ export class StreamBatch {
     return this.#bytes;
   }
 
-  /** Adds one encoded message; false if this batch must be sent before. */
+  /** Adds one encoded message. Returns false if it does not fit, in which case the batch must be sent first. */
   add(frames: readonly Uint8Array[]): boolean {
     return this.#join(frames, frames[0]!, 1);
   }
 
-  /** Adds the messages of an encoded array message; false if this batch must be sent before. */
+  /** Adds the elements of an encoded array message. Returns false if the batch must be sent first. */
   addArray(frames: readonly Uint8Array[], count: number): boolean {
     const document = frames[0]!;
     const first = this.#count === 0;
@@ -37,7 +36,7 @@ export class StreamBatch {
     return joined;
   }
 
-  /** The frames of the array message; the batch is empty afterwards. */
+  /** Returns the frames of the array message, and empties the batch. */
   takeFrames(): readonly Uint8Array[] {
     assert(this.#count > 0, "frames of an empty batch");
     const frames = this.#whole ?? [this.#joinDocuments(), ...this.#payload];

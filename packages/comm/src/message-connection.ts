@@ -1,5 +1,5 @@
-// The one implementation of Connection over any transport: encodes, queues for the turn, bounds
-// the queue, decodes batches, and keeps what nobody has read yet. It must not know sockets.
+// Implements `Connection` on top of any transport. It encodes outgoing messages, queues them up to a limit
+// until the end of the turn, and decodes and buffers incoming messages.
 
 import {
   type AcmeError,
@@ -45,7 +45,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   #drained: Deferred | undefined;
   #state: "open" | "closing" | "closed" = "open";
   #pausedByOwner = false;
-  /** Received since the last complete message. */
+  /** Bytes received since the last complete message. */
   #partBytes = 0;
   #closeReason = "closed";
   #info: CloseInfo | undefined;
@@ -115,7 +115,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   onMessages(callback: (messages: WireValue[]) => void): void {
     assert(this.#reader === undefined, "onMessages while a read() is waiting");
     this.#callback = callback;
-    // Not at once: the caller may not have finished constructing what the callback needs.
+    // Deliver later, because the caller may still be constructing objects that the callback uses.
     if (this.#unread.count > 0) queueMicrotask(() => this.#deliverUnread());
   }
 
@@ -156,12 +156,12 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
 
   close(options: { reason?: string | undefined } = {}): Promise<CloseInfo> {
     if (this.#state !== "open") return this.closed;
-    // Whoever closes it waits for its end.
+    // Keep the process alive until the connection has closed.
     this.ref();
     this.flush();
     this.#state = "closing";
     this.#closeReason = options.reason ?? "closed";
-    // A paused socket would never see the peer's end.
+    // A paused socket would never notice that the peer has closed.
     this.#transport.resume();
     this.#transport.end(this.#closeReason, this.#limits.closeTimeoutMs);
     return this.closed;
@@ -175,7 +175,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
 
   onFrames(messages: Frames[], bytes: number): void {
     this.#counters.bytesReceived += bytes;
-    // After close() the rest is read only so that the peer's end can be seen.
+    // After close(), discard incoming data. It is read only to detect when the peer closes.
     if (this.#state !== "open") return;
     this.#partBytes += bytes;
     if (messages.length === 0) return;

@@ -1,5 +1,5 @@
-// Outgoing tcp and tls sockets: made so that node reads payload frames straight to their place.
-// One try: retries, time limits and the handshake are the business of connect.ts.
+// Opens an outgoing TCP or TLS socket that reads payload frames directly into their final buffers. This is
+// a single attempt; connect.ts handles retries, timeouts and the handshake.
 import { connect as connectTcp, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import type { Address } from "./address.js";
@@ -8,7 +8,7 @@ import { SocketReader } from "./socket-reader.js";
 import { SocketTransport, socketOptions } from "./socket-transport.js";
 import type { CommOptions } from "./types.js";
 
-/** Connects to a numeric host. Rejects with node's error, or the signal's reason. */
+/** Connects to an IP address. Rejects with Node's error or the signal's reason. */
 export function connectSocket(
   address: Address,
   options: CommOptions,
@@ -23,7 +23,7 @@ export function connectSocket(
     : connectTcp(target);
   return new Promise((resolve, reject) => {
     const fail = (error: unknown): void => {
-      // The signal is that of all tries.
+      // All attempts share the signal, so listeners would pile up on it.
       signal.removeEventListener("abort", onAbort);
       reject(error);
     };
@@ -38,7 +38,7 @@ export function connectSocket(
     socket.once(encrypted ? "secureConnect" : "connect", () => {
       signal.removeEventListener("abort", onAbort);
       socket.off("close", onClose);
-      // Only plain sockets take these from the options that they are made with.
+      // Set these explicitly, because TLS sockets ignore them in their constructor options.
       socket.setNoDelay(socketOptions.noDelay);
       socket.setKeepAlive(socketOptions.keepAlive, socketOptions.keepAliveInitialDelay);
       resolve(new SocketTransport(socket, address.scheme, reader, options));

@@ -1,8 +1,8 @@
-// Requests that wait for a core to answer, as promises by number. Knows nothing of what they ask.
-// Every shell has one, because a core answers in a later turn than it is asked.
+// Tracks requests that are waiting for a core's reply, as promises indexed by request id. Shells need this
+// because a core replies in a later turn of the event loop.
 import { AcmeError, type PythonException } from "@acme/protocol";
 
-/** Number of a request that waits for a core's answer. */
+/** The id of a pending request. */
 type RequestId = number;
 
 /** A core's answer; `error` becomes dask's uncaught-error reply. */
@@ -17,7 +17,7 @@ export type ParkedReply =
 /** A core refused a request; the message says why and what to do. */
 export class RequestRefusedError extends AcmeError {
   readonly code = "REQUEST_REFUSED";
-  /** What a Python client raises; undefined: any error will do. */
+  /** The exception that a Python client should raise. Undefined if its type does not matter. */
   readonly raises: PythonException | undefined;
 
   constructor(message: string, raises?: PythonException) {
@@ -31,7 +31,7 @@ interface Waiting {
   reject: (error: Error) => void;
 }
 
-/** Promises by request number, for a shell whose core answers later. */
+/** The pending requests of a shell, by id. */
 export class ParkedReplies {
   readonly #waiting = new Map<RequestId, Waiting>();
   readonly #settled = new Map<RequestId, () => void>();
@@ -47,7 +47,7 @@ export class ParkedReplies {
     return new Promise((resolve, reject) => this.#waiting.set(requestId, { resolve, reject }));
   }
 
-  /** Calls back within the turn in which the core answers, before any message of that step. */
+  /** Like `wait`, but calls back synchronously when the core replies, before the messages of that step are sent. */
   onReply(requestId: RequestId, answered: Waiting): void {
     this.#waiting.set(requestId, answered);
   }
@@ -64,7 +64,7 @@ export class ParkedReplies {
     else waiting.resolve(reply.reply);
   }
 
-  /** Nobody reads the answer any more; false if it was answered already. */
+  /** Stops waiting for a reply. Returns false if the request was already answered. */
   forget(requestId: RequestId): boolean {
     this.#settled.get(requestId)?.();
     this.#settled.delete(requestId);

@@ -1,5 +1,4 @@
-// Calls to many servers over kept connections, one call at a time on each. What the ops mean is
-// the caller's business.
+// A pool of reusable connections for RPC calls to many servers. Each connection carries one call at a time.
 
 import { encodeMessage, LimitError, type WireMap, type WireValue } from "@acme/protocol";
 import { Timer } from "@acme/runtime";
@@ -14,7 +13,7 @@ import type { CallOptions } from "./rpc-types.js";
 import type { CommOptions, Connection } from "./types.js";
 
 export interface RpcPoolOptions extends CommOptions {
-  /** Time to make one connection; default `limits.connectTimeoutMs`. */
+  /** Timeout for opening a connection; default `limits.connectTimeoutMs`. */
   connectTimeoutMs?: number | undefined;
 }
 
@@ -22,9 +21,9 @@ export interface RpcPoolOptions extends CommOptions {
 export type RpcRequest = { readonly op: string } | WireMap;
 
 /**
- * Calls servers by address. Connections are made when needed and kept; a call that is timed out
- * or aborted drops its connection, because a late reply would meet the next call, unless it is
- * one that is withdrawn.
+ * Calls servers by address, opening connections on demand and reusing them. A call that times out or is
+ * aborted drops its connection, because the next call would receive the late reply. The `withdraw` option
+ * avoids this.
  *
  * @example
  * ```ts
@@ -39,7 +38,7 @@ export class RpcPool {
   readonly #slots: PoolSlots;
   readonly #turns: ConnectTurns;
   readonly #limits: CommLimits;
-  /** Each stops a connection that is being made for a call that has ended. */
+  /** Abort controllers of connection attempts that have outlived their calls. */
   readonly #leftOver = new Set<AbortController>();
 
   constructor(options: RpcPoolOptions = {}) {
@@ -49,7 +48,7 @@ export class RpcPool {
     this.#turns = new ConnectTurns(this.#limits.poolConnecting);
   }
 
-  /** Connections that exist or are wanted. */
+  /** Number of connections that are open or about to be opened. */
   get connectionCount(): number {
     return this.#slots.taken;
   }
@@ -57,12 +56,11 @@ export class RpcPool {
   /**
    * Sends a request and waits for its reply.
    *
-   * @param address - of the server
-   * @param request - a map with an op; with `reply: false` nothing is waited for and the result
-   *   is null
-   * @returns the reply as decoded; a reply with `status: "error"` is returned, not thrown
-   * @throws RpcError if the handler threw, RpcTimeoutError, RpcAbortedError, ConnectError,
-   *   HandshakeError, ConnectionClosedError, WireFormatError if the request has no wire form
+   * @param address - the server's address
+   * @param request - a map with an op. With `reply: false`, the call returns null without waiting.
+   * @returns the decoded reply. A reply with `status: "error"` is returned, not thrown.
+   * @throws RpcError if the handler threw, RpcTimeoutError, RpcAbortedError, ConnectError, HandshakeError,
+   *   ConnectionClosedError, WireFormatError if the request cannot be encoded
    */
   async call(address: string, request: RpcRequest, options: CallOptions = {}): Promise<WireValue> {
     const frames = encodeMessage(request);
@@ -80,7 +78,8 @@ export class RpcPool {
       if (options.stallMs !== undefined) deadline.watch(connection, options.stallMs);
       const reply = await exchange(connection, frames, wantsReply);
       if (options.acknowledge && connection.isOpen && hasStatusOk(reply)) connection.send("OK");
-      // Before the connection is another call's, or closes under a limit of its own.
+      // End the deadline first: once freed, the connection may be reused, or closed with its own socket
+      // timeout.
       deadline.end();
       this.#free(address, connection);
       const failure = rpcErrorOf(reply, { address, op });
@@ -93,14 +92,14 @@ export class RpcPool {
     }
   }
 
-  /** Ends all connections with a server that is known to be gone; calls to it fail at once. */
+  /** Aborts all connections to a server that is known to be dead, so that pending calls fail at once. */
   forget(address: string): void {
     const reason = "the peer is known to be gone";
     this.#turns.refuse(address, new ConnectionClosedError(address, reason));
     this.#slots.forget(address, reason);
   }
 
-  /** Ends all connections. Calls that are waiting fail with ConnectionClosedError. */
+  /** Closes all connections. Pending calls fail with ConnectionClosedError. */
   close(): Promise<void> {
     this.#turns.close();
     for (const stop of this.#leftOver) stop.abort();
@@ -125,7 +124,10 @@ export class RpcPool {
     return turn === "may-connect" ? this.#connectFor(address, deadline) : turn;
   }
 
-  /** The connection outlives a call that ends before: calls with less time than it takes would never get one. */
+  /**
+   * Opens a connection for a call, and continues for a while if the call ends first. Otherwise calls whose
+   * timeout is shorter than the time to connect would never get a connection.
+   */
   #connectFor(address: string, deadline: CallDeadline): Promise<Connection> {
     const stop = new AbortController();
     let timer: Timer | undefined;
@@ -154,7 +156,7 @@ export class RpcPool {
       return connection;
     } catch (error) {
       this.#slots.giveBack();
-      // Those behind it would each take as long to find out the same.
+      // Fail the waiting calls too. Each would otherwise spend as long only to get the same error.
       if (!signal.aborted) this.#turns.refuse(address, error as Error);
       throw error;
     } finally {
@@ -186,7 +188,7 @@ function hasStatusOk(reply: WireValue): boolean {
   return reply instanceof Map && reply.get("status") === "OK";
 }
 
-/** A kept connection, or the permission to make one. */
+/** A pooled connection, or permission to open a new one. */
 type Slot = Connection | "may-connect";
 
 interface Waiter {
@@ -216,11 +218,11 @@ const poolClosed = (address: string) =>
 
 class PoolSlots {
   readonly #limits: CommLimits;
-  /** All kept connections with the address they were made for, oldest use first. */
+  /** All connections of the pool, with the address that each was opened for. */
   readonly #members = new Map<Connection, string>();
   readonly #idle = new Map<string, Connection[]>();
   readonly #waiters = new Set<Waiter>();
-  /** Members plus permissions given out. */
+  /** Number of connections plus outstanding permissions to connect. */
   #taken = 0;
   #isClosed = false;
 
@@ -228,12 +230,12 @@ class PoolSlots {
     this.#limits = limits;
   }
 
-  /** Connections that exist or are wanted. */
+  /** Number of connections that are open or about to be opened. */
   get taken(): number {
     return this.#taken;
   }
 
-  /** A connection for the address, or the permission to make one, as soon as there is room. */
+  /** Returns an idle connection to the address, or permission to open one. Waits if the pool is full. */
   take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
     if (this.#isClosed) throw poolClosed(address);
     const kept = this.#takeIdle(address);
@@ -245,14 +247,14 @@ class PoolSlots {
     return "may-connect";
   }
 
-  /** A permission was used: the connection is kept from now on until it ends. */
+  /** Adds a newly opened connection, which stays in the pool until it closes. */
   connected(connection: Connection, address: string): void {
     this.#members.set(connection, address);
     void connection.closed.then(() => this.#remove(connection));
     if (this.#isClosed) connection.abort("the rpc pool is closed");
   }
 
-  /** The call is over and its connection clean. */
+  /** Returns a connection to the pool after its call has finished. */
   release(connection: Connection): void {
     const address = this.#members.get(connection);
     if (address === undefined || !connection.isOpen) return;
@@ -271,12 +273,12 @@ class PoolSlots {
       waiter.resolve("may-connect");
       return;
     }
-    // Nobody waits for anything that could come from it.
+    // An idle connection must not keep the process alive.
     connection.unref();
     addTo(this.#idle, address, connection);
   }
 
-  /** Ends every connection with the address, also those in a call. */
+  /** Aborts all connections to the address, including those in use. */
   forget(address: string, reason: string): void {
     for (const [connection, of] of this.#members) if (of === address) connection.abort(reason);
   }
@@ -337,7 +339,7 @@ class PoolSlots {
     this.giveBack();
   }
 
-  /** A permission was not used, or a connection has ended. */
+  /** Frees a slot because a permission went unused or a connection has closed. */
   giveBack(): void {
     const waiter = takeFirst(this.#waiters);
     if (waiter !== undefined) waiter.resolve("may-connect");
@@ -345,11 +347,11 @@ class PoolSlots {
   }
 }
 
-// A connection takes as long to make as dozens of calls. So only a few to one address are made at a time,
-// and a call that waits for its turn takes the first that another call is done with.
+// Limits how many connections are being opened to one address at a time, since opening one takes as long as
+// dozens of calls. A waiting call takes the first connection that another call releases.
 class ConnectTurns {
   readonly #most: number;
-  /** By address, while connections to it are being made. */
+  /** The connection attempts in progress and the waiting calls, by address. */
   readonly #lines = new Map<string, { connecting: number; readonly waiters: Set<Waiter> }>();
   #isClosed = false;
 
@@ -357,7 +359,7 @@ class ConnectTurns {
     this.#most = most;
   }
 
-  /** A connection that came free, or the permission to make one, which `end` gives back. */
+  /** Returns a released connection, or permission to open one. Call `end` when that attempt has finished. */
   take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
     if (this.#isClosed) throw poolClosed(address);
     const line = this.#lines.get(address) ?? { connecting: 0, waiters: new Set() };
@@ -374,7 +376,7 @@ class ConnectTurns {
     if (line.connecting === 0) this.#lines.delete(address);
   }
 
-  /** @returns whether somebody took the connection of a call that is over */
+  /** Offers a released connection to a waiting call. Returns whether a call took it. */
   handOn(address: string, connection: Connection): boolean {
     return connection.isOpen && connection.unreadCount === 0 && this.#serve(address, connection);
   }

@@ -1,5 +1,4 @@
-// Answers requests on one connection, one at a time and in order, as every dask server does. What
-// the ops mean is the handlers' business.
+// Serves the requests on one connection, one at a time and in order, as Dask's servers do.
 
 import {
   AcmeError,
@@ -17,22 +16,25 @@ import { RequestRefusedError } from "./parked-replies.js";
 import type { RpcContext, RpcHandler, RpcHandlers, ServeOptions } from "./rpc-types.js";
 import type { Connection } from "./types.js";
 
-/** How serving ended: the connection did, or a handler took it over. */
+/** Why serving stopped: the connection closed, or a handler took it over. */
 export type ServeEnd = "closed" | "taken-over";
 
-/** Follows a request on its connection, so that it cannot overtake it. An older server passes it over. */
+/**
+ * Withdraws a request. It is sent on the request's connection, so it cannot arrive first. Older servers
+ * ignore it.
+ */
 export const withdrawal = { op: "withdraw", reply: false } as const;
 
 const isWithdrawal = (message: WireValue): boolean =>
   message instanceof Map && message.get("op") === withdrawal.op;
 
 /**
- * Serves requests until the connection ends or a handler takes it over.
+ * Serves requests until the connection closes or a handler takes it over.
  *
- * @param connection - fresh from `listen`; nobody else may read it
- * @param handlers - one per op; `close` is answered here. An op without handler is answered with
- *   an uncaught-error that names it
- * @returns how it ended; never rejects for what a peer does
+ * @param connection - a new connection from `listen`, which no other code may read
+ * @param handlers - one per op, except for the built-in `close`. An unknown op gets an uncaught-error
+ *   reply.
+ * @returns why serving stopped. A misbehaving peer never causes a rejection.
  * @example
  * ```ts
  * const listener = await listen("tcp://127.0.0.1:0", {
@@ -54,7 +56,7 @@ class RpcServer {
   readonly #encodeError: (error: unknown) => Serialized | Pickled;
   readonly #options: ServeOptions;
   readonly #gone = new AbortController();
-  /** The next message, if the handler before has listened for it. */
+  /** The next message, if the previous handler already started reading it in `withdrawn()`. */
   #readAhead: Promise<WireValue> | undefined;
 
   constructor(connection: Connection, handlers: RpcHandlers, options: ServeOptions) {
@@ -72,7 +74,7 @@ class RpcServer {
       for (;;) {
         const message = await (this.#readAhead ?? this.#connection.read());
         this.#readAhead = undefined;
-        // Both are about a request that is over.
+        // Ignore an acknowledgement or withdrawal of a request that has already been answered.
         if (message === "OK" || isWithdrawal(message)) continue;
         const end = await this.#answer(readRequest(message));
         if (end !== undefined) return end;
@@ -110,21 +112,22 @@ class RpcServer {
       return (await handler(request.fields, turn)) ?? null;
     } catch (error) {
       turn.fail();
-      // A wait that its caller may end is no failure when it ends: some poll a queue all day.
+      // Do not log the timeout of a request that can be withdrawn. Some clients poll a queue that way all
+      // day.
       const isLate = error instanceof RequestRefusedError && error.raises === "TimeoutError";
       if (!isLate || turn.readAhead === undefined) this.#logFailure(request.op, error);
       return errorReply(error, this.#encodeError);
     }
   }
 
-  /** Nobody else would end a connection whose new owner failed. */
+  /** Finishes a takeover. Aborts the connection if the handler failed, since nothing else would close it. */
   #endTurnOver(turn: RequestTurn): ServeEnd {
     if (!turn.failed) return "taken-over";
     this.#connection.abort("its handler failed after taking the connection over");
     return "closed";
   }
 
-  /** A reply that has no wire form is the handler's mistake: the caller is told, not left alone. */
+  /** Sends a reply. If it cannot be encoded, sends an error instead, so that the caller does not wait forever. */
   #reply(request: Request, reply: WireValue | object): void {
     try {
       this.#connection.send(reply);
@@ -137,7 +140,7 @@ class RpcServer {
 
   #refuse(error: unknown): void {
     if (!(error instanceof AcmeError)) throw error;
-    // A full queue has closed the connection and said so.
+    // The connection has already closed and logged the error, because its send queue was full.
     if (!this.#connection.isOpen) return;
     this.#connection.abort(error.message);
     const { peerAddress } = this.#connection;

@@ -1,28 +1,27 @@
-// What a handler of requests and a caller hold on to. Only types.
-// How requests travel and are answered stands in rpc-server.ts and rpc-pool.ts; what they
-// mean, nowhere in this package.
+// The types of RPC handlers and call options, used by rpc-server.ts and rpc-pool.ts.
 import type { Pickled, Serialized, WireMap, WireValue } from "@acme/protocol";
 import type { Connection, OnLog } from "./types.js";
 
-/** What a handler knows about where a request came from. */
+/** The context that a handler receives with each request. */
 export interface RpcContext {
   readonly connection: Connection;
   readonly peerAddress: string;
-  /** Aborts when the connection ends: nobody will read the reply. */
+  /** Aborts when the connection closes, after which the reply cannot be delivered. */
   readonly signal: AbortSignal;
   /**
-   * The connection stops serving requests and belongs to the handler, which sends its own reply
-   * and usually turns it into a {@link Stream}. What the handler returns is not sent.
+   * Stops serving requests and gives the connection to the handler, which usually turns it into a
+   * {@link Stream}. The handler must send its own reply; its return value is ignored.
    */
   takeOver(): Connection;
   /**
-   * The caller will confirm the reply of this request with a bare "OK" (as dask's get_data does)
-   * before its next request. Resolves true when it did, false when it never will.
+   * Expects the caller to acknowledge the reply with a bare "OK" before its next request, as in Dask's
+   * get_data. Resolves to whether the acknowledgement arrived.
    */
   expectAck(): Promise<boolean>;
   /**
-   * Resolves true if the caller withdraws this request: it wants the reply now, whatever that is. The
-   * reply may have left by then. Resolves false with its next request or its end. Once per request.
+   * Resolves to true if the caller withdraws this request, which asks for an immediate reply. The reply may
+   * already have been sent by then. Resolves to false when the caller sends another request or disconnects.
+   * Call it at most once per request.
    */
   withdrawn(): Promise<boolean>;
 }
@@ -36,23 +35,23 @@ export type RpcReply = WireValue | object | undefined;
 export type RpcHandlers = ReadonlyMap<string, RpcHandler> | Readonly<Record<string, RpcHandler>>;
 
 export interface ServeOptions {
-  /** How an error travels; the default carries name, message and stack. */
+  /** Encodes a handler's error for the reply. The default includes its name, message and stack. */
   encodeError?: ((error: unknown, peer: Connection) => Serialized | Pickled) | undefined;
   onLog?: OnLog | undefined;
 }
 
 export interface CallOptions {
-  /** From the call to the reply, waiting for a connection included; default: no limit. */
+  /** Timeout for the whole call, including the wait for a connection; default: none. */
   timeoutMs?: number | undefined;
-  /** For values of any size over any link: it times out only when no byte has moved for so long. */
+  /** Times out only after this long without any bytes sent or received. Suits large values and slow links. */
   stallMs?: number | undefined;
   signal?: AbortSignal | undefined;
-  /** Confirm a reply whose status is "OK" with a bare "OK", as dask's get_data wants. */
+  /** Whether to acknowledge a reply whose status is "OK" with a bare "OK", as Dask's get_data requires. */
   acknowledge?: boolean | undefined;
   /**
-   * For a request whose reply must not get lost: the time limit and the signal withdraw it instead of
-   * cutting its connection, and a reply that tells of success is still returned. A server of dask's
-   * knows no such thing, and is cut off.
+   * Whether a timeout or abort withdraws the request instead of dropping its connection, so that a
+   * successful reply is still returned. Use it when the reply must not be lost. Dask's servers do not
+   * support withdrawal, so connections to them are still dropped.
    */
   withdraw?: boolean | undefined;
 }

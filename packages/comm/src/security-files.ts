@@ -1,11 +1,10 @@
-// Credentials from the three PEM files that dask's commands name. Reads files once, at start.
-// What a connection does with them is the business of the transports.
+// Reads TLS credentials at startup from the three PEM files that Dask's command-line options specify.
 import { readFileSync, statSync } from "node:fs";
 import { AcmeError } from "@acme/protocol";
 import { shellQuote } from "@acme/runtime/text";
 import type { Security } from "./types.js";
 
-/** Paths of the credentials of one peer; all or none. Where no key is named, the certificate holds it. */
+/** Paths of TLS credentials. Give all or none, except that the key may be in the certificate file. */
 export interface SecurityFiles {
   readonly tlsCaFile?: string | undefined;
   readonly tlsCert?: string | undefined;
@@ -17,16 +16,16 @@ export class SecurityFilesError extends AcmeError {
   readonly code = "SECURITY_FILES";
 }
 
-/** Files whose keys others may read, once they were told of. */
+/** Key files whose loose permissions have already been reported. */
 const toldOf = new Set<string>();
 
 /**
- * Reads credentials. A private key that others may read is taken all the same, since dask takes it
- * too, but not in silence.
+ * Reads TLS credentials. Like Dask, it accepts a private key that other users can read, but it warns about
+ * it.
  *
- * @param warn - gets a text for the user, once per file
- * @returns undefined if no file is named
- * @throws SecurityFilesError if only some are named, or one cannot be read
+ * @param warn - receives that warning, once per file
+ * @returns undefined if no paths are given
+ * @throws SecurityFilesError if only some paths are given, or a file cannot be read
  * @example
  * ```ts
  * const files = { tlsCaFile: "ca.pem", tlsCert: "cert.pem", tlsKey: "key.pem" };
@@ -41,7 +40,7 @@ export function readSecurity(
   if (tlsCaFile === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
   if (tlsCaFile === undefined || tlsCert === undefined) throw incomplete();
   const cert = read(tlsCert);
-  // As dask takes it: both may be in one file.
+  // As in Dask, the certificate and the key may be in one file.
   if (tlsKey === undefined && !/PRIVATE KEY/.test(cert)) throw incomplete();
   const key = tlsKey === undefined ? cert : read(tlsKey);
   const keyFile = tlsKey ?? tlsCert;
@@ -56,10 +55,10 @@ export function readSecurity(
 function looseKeyWarning(path: string): string | undefined {
   const found = statSync(path, { throwIfNoEntry: false });
   const own = process.getuid?.();
-  // Where users have no numbers, modes say nothing.
+  // File modes are meaningless on systems without user ids, such as Windows.
   if (found === undefined || own === undefined) return undefined;
   const isOwn = found.uid === own;
-  // What an administrator gave to a group, that group is meant to read.
+  // Allow group access to another user's file, since an administrator may have shared it deliberately.
   if ((found.mode & (isOwn ? 0o077 : 0o007)) === 0) return undefined;
   const mode = (found.mode & 0o777).toString(8).padStart(3, "0");
   const remedy = isOwn

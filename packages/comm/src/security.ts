@@ -1,5 +1,5 @@
-// From our three PEM texts to what node's tls wants. Both roles show a certificate and check the
-// other's; names are not checked, because dask's peers are known by authority, not by host.
+// Converts our PEM credentials to Node's TLS options. Both sides present a certificate and verify the
+// other's. As in Dask, peers are trusted by their certificate authority, so host names are not checked.
 
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext } from "node:tls";
 import { getOrInsert } from "@acme/runtime/values";
@@ -9,25 +9,21 @@ import type { Security } from "./types.js";
 
 const minVersion = "TLSv1.2";
 /**
- * The listening side chooses among what both know. Large values spend much of their way in the
- * cipher, and AES with 128 bits takes a third less time than with 256, which node's order prefers.
+ * The cipher that our servers prefer. Encryption is a large part of the transfer time of large values, and
+ * AES-128 takes a third less time than AES-256, which Node prefers by default.
  */
 const quickCipher = "TLS_AES_128_GCM_SHA256";
 const ciphers = DEFAULT_CIPHERS.split(":")
   .sort((a, b) => Number(b === quickCipher) - Number(a === quickCipher))
   .join(":");
-/** Making a context costs milliseconds, so one is kept per security object. */
+/** Creating a context takes milliseconds, so one is cached per `Security` object. */
 const contexts = new WeakMap<Security, SecureContext>();
 
 export function isEncrypted(address: Address): boolean {
   return address.scheme === "tls" || address.scheme === "wss";
 }
 
-/**
- * What to tell a user who connects without encryption.
- *
- * @returns undefined if the connection is encrypted, or stays in this process
- */
+/** Returns the warning for an unencrypted connection, or undefined if it is encrypted or in-process. */
 export function plaintextWarning(address: string): string | undefined {
   const parsed = parseAddress(address);
   if (isEncrypted(parsed) || parsed.scheme === "inproc") return undefined;
@@ -60,13 +56,13 @@ const bothRoles = {
   rejectUnauthorized: true,
 } as const;
 
-/** Options of a connecting side. Call {@link checkSecurity} before. */
+/** Returns the TLS options for a client. Call {@link checkSecurity} first. */
 export function tlsClientOptions(security: Security) {
   const secureContext = secureContextOf(security);
   return { ...bothRoles, secureContext, checkServerIdentity: () => undefined };
 }
 
-/** Options of a listening side, whose server makes its own context. */
+/** Returns the TLS options for a server, which creates its own secure context. */
 export function tlsServerOptions({ ca, cert, key }: Security) {
   return { ...bothRoles, ca, cert, key, minVersion, ciphers } as const;
 }

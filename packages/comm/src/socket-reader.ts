@@ -1,5 +1,6 @@
-// Bytes of one socket to messages. A socket reads straight into the payload frame being filled
-// (node's `onread`); one that cannot delivers chunks, which costs a copy and memory for each.
+// Parses the bytes of a socket into messages. Where possible, the socket reads directly into the current
+// payload frame, using Node's `onread`. Otherwise it delivers chunks, each of which costs an allocation and
+// a copy.
 import type { OnReadOpts, Socket } from "node:net";
 import { FrameParser, isAcmeError, type WireFormatError } from "@acme/protocol";
 import { TlsExpectedError } from "./errors.js";
@@ -7,20 +8,21 @@ import { commLimits } from "./limits.js";
 import { isTlsAlert } from "./tls-errors.js";
 import type { CommOptions, Frames, TransportSink } from "./types.js";
 
-/** As much as node reads at once by itself. */
+/** Node's default read size. */
 const scratchBytes = 64 * 2 ** 10;
-/** Node counts the room that is left in 32 bits with a sign, and writes anywhere beyond 2 GiB. */
+/** Node keeps the remaining buffer size in a signed 32-bit integer, and corrupts memory beyond 2 GiB. */
 const roomBytesMax = 2 ** 30;
-/** For all sockets of a thread: what was read is parsed before anything else is read. */
+/** Shared by all sockets of a thread. This is safe because each read is parsed before the next one starts. */
 let commonScratch: Buffer | undefined;
-/** Windows fills buffers that node has handed over while it does other things. */
+/** On Windows, buffers are filled asynchronously, so sockets cannot share one. */
 const readsInBackground = process.platform === "win32";
 
 const standInBuffer = { value: new ArrayBuffer(0) };
 
 /**
- * What node is given to fill. Node 26.15 asks after each read whether its `buffer` is detached, in a way
- * that throws for shared memory. So that question gets another buffer; the bytes go where the view is.
+ * Returns the view of a frame that Node should read into. After each read, Node 26.15 checks whether the
+ * view's `buffer` is detached, and that check throws for shared memory. So a view of shared memory gets a
+ * dummy `buffer` property, which does not affect where the bytes are written.
  */
 export function roomIn(frame: Uint8Array): Uint8Array {
   const room = frame.subarray(0, roomBytesMax);
@@ -30,7 +32,7 @@ export function roomIn(frame: Uint8Array): Uint8Array {
 }
 
 export class SocketReader {
-  /** For the options of an outgoing socket. */
+  /** The `onread` option for an outgoing socket. */
   readonly onread: {
     readonly buffer: () => Uint8Array;
     readonly callback: (bytes: number, buffer: Uint8Array) => boolean;
@@ -43,10 +45,10 @@ export class SocketReader {
   #readsToFrame = false;
   #paused = false;
   #documentBytes = 0;
-  /** It has read enough for this turn: one poll may bring hundreds of megabytes. */
+  /** Whether reading is paused to yield to the event loop. One poll could otherwise read hundreds of megabytes. */
   #rests = false;
   #socket: Socket | undefined;
-  /** Nothing has arrived yet. */
+  /** True until the first bytes arrive. */
   #isFresh = true;
 
   constructor(options: CommOptions) {
@@ -60,7 +62,7 @@ export class SocketReader {
     };
   }
 
-  /** Delivers to the sink from now on. */
+  /** Starts delivering messages to the sink. */
   start(socket: Socket, sink: TransportSink): void {
     this.#sink = sink;
     this.#socket = socket;
@@ -78,7 +80,7 @@ export class SocketReader {
     if (!this.#rests) socket.resume();
   }
 
-  /** The bytes have ended; the error if they ended inside a message. */
+  /** Marks the end of the input. Returns an error if it ended in the middle of a message. */
   end(): WireFormatError | undefined {
     try {
       this.#parser.end();
@@ -96,7 +98,7 @@ export class SocketReader {
     return frame === undefined ? this.#scratch() : roomIn(frame);
   }
 
-  /** Where bytes are read while no large frame is under way. */
+  /** Returns the buffer to read into when no large frame is being received. */
   #scratch(): Uint8Array {
     if (readsInBackground) return Buffer.allocUnsafeSlow(scratchBytes);
     commonScratch ??= Buffer.allocUnsafeSlow(scratchBytes);
@@ -116,7 +118,7 @@ export class SocketReader {
     else this.#deliver(() => this.#parser.push(chunk), chunk.byteLength);
   }
 
-  /** What was complete before a fault is delivered; then the fault. */
+  /** Parses and delivers messages. Complete messages are delivered before a parse error is reported. */
   #deliver(parse: () => void, bytes: number): void {
     let fault: unknown;
     try {
@@ -145,22 +147,22 @@ export class SocketReader {
   }
 }
 
-// Makes an accepted socket read into buffers of ours, as node's option `onread` does for sockets
-// that connect. Node offers that to nobody else, so its own fields for it are found by their
-// names; where a version of node has none, the socket delivers chunks as ever.
+// The code below makes an accepted socket read into our buffers. Node offers `onread` only for outgoing
+// sockets, so we set its internal fields, which we find by their symbols' names. If a Node version lacks
+// them, the socket delivers ordinary chunks.
 
 type OnRead = OnReadOpts & { buffer: () => Uint8Array };
 type Fields = Record<symbol, unknown>;
 
-/** What node's sockets hold of `onread`: the buffer, the callback, and what gives a buffer. */
+/** Node's internal `onread` fields: the buffer, the callback, and the function that returns the next buffer. */
 const names = ["kBuffer", "kBufferCb", "kBufferGen"] as const;
 
 let known: readonly symbol[] | undefined;
 
 /**
- * To be called before the socket has delivered anything.
+ * Enables `onread` on an accepted socket. Must be called before the socket has delivered any data.
  *
- * @returns false if this version of node or this socket cannot; nothing has changed then
+ * @returns false, leaving the socket unchanged, if this Node version or socket does not support it
  */
 export function readInPlace(socket: Socket, { buffer, callback }: OnRead): boolean {
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?: unknown } | null;

@@ -1,6 +1,6 @@
-// tcp and tls as a transport: frames with length words, gathered writes, node's own back-pressure.
-// TCP_USER_TIMEOUT, which dask sets, does not exist in node: a peer that vanishes without a word is
-// noticed by keepalive or by whoever expects heartbeats.
+// The TCP and TLS transport: length-prefixed frames, coalesced writes, and Node's own backpressure. Node
+// cannot set TCP_USER_TIMEOUT as Dask does, so a vanished peer is detected only by keepalive or missing
+// heartbeats.
 
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -11,14 +11,14 @@ import { commLimits } from "./limits.js";
 import type { SocketReader } from "./socket-reader.js";
 import type { CommOptions, Frames, Transport, TransportSink } from "./types.js";
 
-/** Small messages leave at once; the first probe of an idle peer after a quarter of dask's 30 s. */
+/** Sends small messages without delay, and starts keepalive probes after about a quarter of Dask's 30 s timeout. */
 export const socketOptions = {
   noDelay: true,
   keepAlive: true,
   keepAliveInitialDelay: 7_000,
 } as const;
 
-/** What tcp, tls and websockets have in common: a connected socket below them. */
+/** Base class of the TCP, TLS and WebSocket transports, which all wrap a connected socket. */
 export abstract class OverSocket {
   readonly peerAddress: string;
   readonly localAddress: string;
@@ -31,7 +31,7 @@ export abstract class OverSocket {
     if (socket instanceof TLSSocket) writeInPieces(socket);
   }
 
-  /** Node's own limit also sees one large write leave bit by bit, which no counter of a socket shows. */
+  /** Uses Node's socket timeout, which sees progress within one large write, unlike the socket's counters. */
   onStall(stallMs: number, callback: () => void): () => void {
     this.socket.setTimeout(stallMs, callback);
     return () => void this.socket.setTimeout(0, callback);
@@ -53,7 +53,7 @@ export class SocketTransport extends OverSocket implements Transport {
     super(socket, scheme);
     this.#reader = reader;
     this.#gatherFrameBytes = options.limits?.gatherFrameBytes ?? commLimits.gatherFrameBytes;
-    // Before anything else can happen to it: an error without listener would end the process.
+    // Attach this at once, because an error event without a listener would crash the process.
     socket.on("error", (error) => {
       this.#error = error;
     });
@@ -66,7 +66,7 @@ export class SocketTransport extends OverSocket implements Transport {
   start(sink: TransportSink): void {
     this.#reader.start(this.socket, sink);
     this.socket.on("drain", () => sink.onDrain());
-    // Before node's own listener, which ends the sending side as well.
+    // Run before Node's own listener, which also closes the writable side.
     this.socket.prependListener("end", () => sink.onEnding());
     this.socket.on("close", () => sink.onEnd(this.#endError()));
     if (this.socket.destroyed) queueMicrotask(() => sink.onEnd(this.#endError()));
@@ -100,7 +100,7 @@ export class SocketTransport extends OverSocket implements Transport {
   end(_reason: string, timeoutMs: number): void {
     const socket = this.socket;
     const cut = (): void => void socket.destroy();
-    // Node's own limit counts a queue that shrinks as activity.
+    // Node's socket timeout does not fire while the write queue is shrinking.
     socket.setTimeout(timeoutMs, cut);
     socket.end(() => {
       const timer = setTimeout(cut, timeoutMs);
@@ -125,25 +125,25 @@ export class SocketTransport extends OverSocket implements Transport {
 export const endAddress = (scheme: Scheme, host = "unknown", port = 0): string =>
   formatAddress(scheme, host, port);
 
-// Has a TLS socket write what is large piece by piece. Node encrypts all that it is given before it
-// sends any of it, in one call that fails beyond 2 GiB, and joins what waits into one copy first.
+// The code below splits large writes to a TLS socket into pieces. Otherwise Node copies all pending data
+// into one buffer, and encrypts it all before sending any, in a single call that fails beyond 2 GiB.
 
 type Done = (error?: Error | null) => void;
 
-/** What streams call to write, by names that node documents. */
+/** The documented methods through which a Node stream writes. */
 interface Writes {
   _write(chunk: Uint8Array, encoding: BufferEncoding, done: Done): void;
   _writev(chunks: readonly { chunk: Uint8Array }[], done: Done): void;
 }
 
-/** Holds for whatever is written from now on. */
+/** Patches a socket so that later writes are split into pieces of at most `tlsPieceBytes`. */
 function writeInPieces(socket: TLSSocket): void {
   const writes = socket as unknown as Writes;
   const { _write: write, _writev: writeMany } = writes;
   const { tlsPieceBytes } = commLimits;
   const writeAll = (all: readonly Uint8Array[], done: Done): void => {
     const pieces = piecesOf(all, tlsPieceBytes);
-    // A loop, since a piece may be written at once, and there can be thousands.
+    // Loop instead of recursing, since thousands of pieces may complete synchronously.
     const go = (): void => {
       for (let isWritten = true; isWritten; ) {
         const { value: piece } = pieces.next();
@@ -184,16 +184,16 @@ function* piecesOf(all: readonly Uint8Array[], bytes: number): Generator<Uint8Ar
   }
 }
 
-// Messages of one turn to the fewest buffers for the operating system: small frames are copied
-// together with their headers, large ones go as they are.
+// The code below combines one turn's messages into as few buffers as possible. Small frames are copied
+// together with their headers, and large frames are written without copying.
 
-/** Gathered buffers end here, so that one turn never asks for one huge allocation. */
+/** Size limit of a combined buffer, which avoids huge allocations. */
 const gatheredBytesMax = 2 ** 20;
 
 /**
- * @param messages - frames of each message
- * @param gatherFrameBytes - frames below this are copied
- * @returns buffers to write, in order
+ * Returns the buffers to write for some messages, in order.
+ *
+ * @param gatherFrameBytes - frames smaller than this are copied
  */
 function gather(messages: readonly Frames[], gatherFrameBytes: number): Uint8Array[] {
   const chunks: Uint8Array[] = [];

@@ -1,6 +1,6 @@
-// A connection after registration: op-maps both ways without replies, in arrays of one turn. Each
-// message is encoded once, when it is pushed, so that a message that cannot travel throws where
-// it was made.
+// Dask's batched stream: after registration, both sides of a connection send messages that get no reply, in
+// one array per event-loop turn. A message is encoded when it is pushed, so that the sender gets any
+// encoding error.
 
 import { encodeMessage, isAcmeError, type WireMap, type WireValue } from "@acme/protocol";
 import { type Flushable, flushAfterTurn } from "./end-of-turn.js";
@@ -9,17 +9,17 @@ import type { CloseInfo, Connection, OnLog } from "./types.js";
 
 export interface StreamOptions {
   /**
-   * Gets all messages that one chunk from the network completed, in order; never none. A
-   * `close-stream` is the last of its batch, and the stream is over then.
+   * Receives the messages completed by one network read, in order. The batch is never empty. A
+   * `close-stream` message is always last, and ends the stream.
    */
   onBatch: (messages: WireMap[]) => void;
-  /** The peer said `close-stream`, or the connection ended; called once, after the last batch. */
+  /** Called once after the last batch, when the peer has sent `close-stream` or the connection has closed. */
   onClose?: ((info: CloseInfo) => void) | undefined;
   onLog?: OnLog | undefined;
 }
 
 /**
- * Makes a stream of a connection that finished its registration.
+ * A batched message stream over a connection that has completed its registration.
  *
  * @example
  * ```ts
@@ -35,7 +35,7 @@ export class Stream implements Flushable {
   /** Set when the peer ended the stream with `close-stream`, before its connection ends. */
   #peerEnd: CloseInfo | undefined;
   #ended = false;
-  /** What is pending leaves at the end of this turn. */
+  /** Whether a flush is scheduled for the end of this turn. */
   #isTurnOpen = false;
   #lateTimer: NodeJS.Timeout | undefined;
   #lateAtMs = 0;
@@ -60,30 +60,30 @@ export class Stream implements Flushable {
     return this.connection.writableLength + this.#pending.bytes;
   }
 
-  /** Resolves when few bytes are queued, or the stream is over. */
+  /** Resolves when the send queue is nearly empty or the stream has closed. */
   drained(): Promise<void> {
     this.flush();
     return this.connection.drained();
   }
 
   /**
-   * Adds one message to the array of this turn. On a stream that is over it does nothing: `onClose`
-   * tells.
+   * Queues a message for the end of this turn. Does nothing if the stream has closed, which `onClose`
+   * reports.
    *
-   * @throws WireFormatError if the message has no wire form; nothing is queued then
+   * @throws WireFormatError if the message cannot be encoded, in which case nothing is queued
    */
   push(message: WireValue | object): void {
     if (!this.isOpen) return;
     this.#queue(encodeMessage(message));
   }
 
-  /** Adds messages of one batch; encodes all of them or throws and queues none. */
+  /** Queues several messages. If any cannot be encoded, throws and queues none. */
   pushAll(messages: readonly (WireValue | object)[]): void {
     if (!this.isOpen || messages.length === 0) return;
     this.pushEncoded(encodeMessage(messages as readonly WireValue[]), messages.length);
   }
 
-  /** Sends messages now, behind what was pushed; all of them, or throws and sends none. */
+  /** Sends messages immediately, after those already queued. If any cannot be encoded, throws and sends none. */
   send(messages: readonly (WireValue | object)[]): void {
     if (!this.isOpen || messages.length === 0) return;
     const frames = encodeMessage(messages as readonly WireValue[]);
@@ -94,16 +94,13 @@ export class Stream implements Flushable {
     }
   }
 
-  /**
-   * Adds messages that nobody waits for: they leave with the next ones, or a moment later.
-   *
-   * @param withinMs - no later than this
-   */
+  /** Queues messages that are not urgent. They are sent with the next flush, or after `withinMs` at the latest. */
   pushLate(messages: readonly (WireValue | object)[], withinMs: number): void {
     if (!this.isOpen || messages.length === 0) return;
     this.#add(encodeMessage(messages as readonly WireValue[]), messages.length);
     const atMs = performance.now() + withinMs;
-    // Kept when they have left before: another would be one more reason to wake up for nothing.
+    // Reuse an earlier timer, even if its messages were already sent. A new one would cause an extra
+    // wake-up.
     if (this.#lateTimer !== undefined && this.#lateAtMs <= atMs) return;
     clearTimeout(this.#lateTimer);
     this.#lateAtMs = atMs;
@@ -114,10 +111,10 @@ export class Stream implements Flushable {
   }
 
   /**
-   * Adds an array message that was encoded once for many streams.
+   * Queues an array message that was encoded once for many streams.
    *
-   * @param frames - of `encodeMessage([...])`
-   * @param count - messages in that array
+   * @param frames - the result of `encodeMessage([...])`
+   * @param count - the number of messages in that array
    */
   pushEncoded(frames: readonly Uint8Array[], count: number): void {
     if (!this.isOpen || count === 0) return;
@@ -125,7 +122,7 @@ export class Stream implements Flushable {
     this.#add(frames, count);
   }
 
-  /** Sends this turn's messages now: who knows that it is over need not wait for its end. */
+  /** Sends the queued messages now instead of at the end of the turn. */
   flush(): void {
     this.#isTurnOpen = false;
     if (this.#pending.count === 0) return;
@@ -133,7 +130,7 @@ export class Stream implements Flushable {
     this.#hand(() => this.connection.writeEncoded(frames));
   }
 
-  /** Says `close-stream` and ends the connection after everything pushed has left. */
+  /** Sends the queued messages and `close-stream`, and then closes the connection. */
   close(options: { reason?: string | undefined } = {}): Promise<CloseInfo> {
     this.push({ op: "close-stream" });
     this.flush();
@@ -170,7 +167,7 @@ export class Stream implements Flushable {
     try {
       send();
     } catch (error) {
-      // The queue is full: the connection closed itself and `closed` carries this very error.
+      // If the queue is full, the connection has closed itself and reports this error through `closed`.
       if (!isAcmeError(error, "LIMIT_EXCEEDED")) throw error;
     }
   }
@@ -206,7 +203,7 @@ export class Stream implements Flushable {
 
 type Ending = "close-stream" | "odd";
 
-/** Adds the op-maps of one message. A bare "OK" ends its array, as dask's peers have it. */
+/** Appends the elements of a message to `batch`. As in Dask, a bare "OK" ends the array. */
 function collect(message: WireValue, batch: WireMap[]): Ending | undefined {
   const items: readonly WireValue[] = Array.isArray(message) ? message : [message];
   for (const item of items) {

@@ -1,5 +1,4 @@
-// What went wrong with TLS, in words that say what to do. Knows the codes of node and OpenSSL, and
-// what the own certificate says; nothing of where certificates come from.
+// Turns the TLS error codes of Node and OpenSSL into messages that tell the user what to do.
 import { X509Certificate } from "node:crypto";
 import { TlsError } from "./errors.js";
 import type { Security } from "./types.js";
@@ -7,7 +6,7 @@ import type { Security } from "./types.js";
 const otherCluster = "belongs to another cluster: both sides need the same cluster's credentials";
 const clocks = "Are the clocks of both machines correct?";
 
-/** By the code with which one side refuses the certificate of the other. */
+/** Explanations of why a certificate was rejected, by error code. */
 const verdicts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: `has expired: start the scheduler again, so that it makes new ones. ${clocks}`,
   CERT_NOT_YET_VALID: `is not valid yet. ${clocks}`,
@@ -21,7 +20,7 @@ const verdicts: Readonly<Record<string, string>> = {
 
 const plainPeer = new Set(["ERR_SSL_WRONG_VERSION_NUMBER", "ERR_SSL_PACKET_LENGTH_TOO_LONG"]);
 
-/** The error of a connecting side, if trying again is of no use. */
+/** Returns a `TlsError` if a client's TLS failure is permanent, and otherwise undefined. */
 export function tlsFailure(address: string, cause: unknown): TlsError | undefined {
   const why = explainRefusal(cause);
   return why === undefined ? undefined : new TlsError(address, why, { cause });
@@ -33,14 +32,14 @@ function explainRefusal(cause: unknown): string | undefined {
     return "the peer does not speak TLS; use tcp:// or ws://, or start it with certificates";
   }
   if (verdicts[code] !== undefined) return `its certificate ${verdicts[code]}`;
-  // The peer's verdict about ours, which it sends as an alert.
+  // The peer has rejected our certificate with a TLS alert.
   if (/^ERR_SSL_.*ALERT_CERTIFICATE_REQUIRED$/.test(code)) return "it requires a certificate";
   if (/^ERR_SSL_.*ALERT_UNKNOWN_CA$/.test(code)) return `it says that ours ${otherCluster}`;
   if (/^ERR_SSL_.*ALERT_.*CERTIFICATE/.test(code)) return `it refuses ours. ${clocks}`;
   return undefined;
 }
 
-/** Why a peer may have hung up right after TLS was agreed on, which is how node refuses one. */
+/** Explains a disconnect right after the TLS handshake, which is how Node's servers reject a certificate. */
 export function explainHangUp(security: Security | undefined): string {
   const own = ownValidity(security);
   if (own !== undefined) return `it refuses our certificate, which ${own}`;
@@ -50,7 +49,7 @@ export function explainHangUp(security: Security | undefined): string {
   );
 }
 
-/** What is wrong with the dates of the own certificate, if anything is. */
+/** Returns an explanation if our own certificate is expired or not yet valid, and otherwise undefined. */
 export function ownValidity(
   security: Security | undefined,
   nowMs = Date.now(),
@@ -66,10 +65,9 @@ export function ownValidity(
 const iso = (date: string): string => new Date(date).toISOString();
 
 /**
- * Why a listening side refused a peer.
+ * Explains why a server's TLS handshake with a peer failed.
  *
- * @param error - of the failed handshake
- * @param verdict - about the peer's certificate, if it came that far
+ * @param verdict - the error code from verifying the peer's certificate, if the handshake got that far
  */
 export function explainRefused(
   error: Error,
@@ -90,10 +88,10 @@ export function explainRefused(
   );
 }
 
-/** The bytes with which a TLS server answers what is no TLS: alert, fatal, protocol version. */
+/** The fatal `protocol_version` alert with which a TLS server answers plaintext. */
 export const noTlsAlert = Buffer.of(0x15, 0x03, 0x01, 0, 2, 2, 70);
 
-/** Whether the first bytes of an answer are such an alert. No frame count looks like it. */
+/** Returns whether a response starts with a TLS alert. A valid frame count cannot be mistaken for one. */
 export function isTlsAlert(bytes: Uint8Array): boolean {
   const [type, major, minor = 0] = bytes;
   return type === 0x15 && major === 0x03 && minor >= 1 && minor <= 4;

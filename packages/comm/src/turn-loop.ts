@@ -1,24 +1,23 @@
-// The one choke point of every shell: events of one event-loop turn become one step of a core,
-// then its outbox is carried out. Decides nothing and knows no core; a journal would be written
-// between the two.
+// The loop through which every shell drives its core. It passes the events of one event-loop turn to a
+// single step, and then carries out the resulting outbox.
 import { ProgramError } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
 
-/** What a core wants done; the loop itself only reads when to step again. */
+/** The part of a core's outbox that the loop reads. */
 export interface Wakeable {
-  /** Step no later than this, milliseconds since the epoch; null or Infinity: no need. */
+  /** The latest time for the next step, in milliseconds since the epoch. Null or Infinity if none is needed. */
   readonly wakeAtMs: number | null;
 }
 
-/** What a {@link TurnLoop} drives. */
+/** Options of a {@link TurnLoop}. */
 export interface TurnLoopOptions<Event, Out extends Wakeable> {
-  /** Applies the events and gives a fresh outbox. */
+  /** Applies the events to the core and returns a new outbox. */
   step: (events: readonly Event[], nowMs: number) => Out;
-  /** Carries out what the step asked for. */
+  /** Carries out the outbox of a step. */
   act: (out: Out, events: readonly Event[]) => void;
-  /** Called instead of throwing into the event loop, if given; the loop has stopped then. */
+  /** Receives an error thrown by `step` or `act`, after the loop has stopped. By default the error is rethrown. */
   onCrash?: ((error: unknown) => void) | undefined;
-  /** Whether waiting to be woken keeps the process alive; default true. */
+  /** Whether the wake-up timer keeps the process alive; default true. */
   keepsAlive?: boolean | undefined;
 }
 
@@ -47,14 +46,14 @@ export class TurnLoop<Event, Out extends Wakeable> {
   #timerAtMs = Number.POSITIVE_INFINITY;
   #stepping = false;
   #stopped = false;
-  /** What was done so far, for metrics. */
+  /** Running totals for metrics. */
   readonly counters = { steps: 0, events: 0, busyMs: 0, longestStepMs: 0 };
 
   constructor(options: TurnLoopOptions<Event, Out>) {
     this.#options = options;
   }
 
-  /** The event posted last, while no step has taken it; a batch may still be put into it. */
+  /** The most recent event that has not been processed yet. Callers may still append messages to it. */
   get last(): Event | undefined {
     return this.#events.at(-1);
   }
@@ -71,14 +70,14 @@ export class TurnLoop<Event, Out extends Wakeable> {
     if (!this.#stopped) this.#turn ??= setImmediate(this.#run);
   }
 
-  /** Steps no sooner than what was put off until the end of this turn before. */
+  /** Postpones a scheduled step until after the `setImmediate` callbacks that are already queued. */
   yield(): void {
     if (this.#turn === undefined) return;
     clearImmediate(this.#turn);
     this.#turn = setImmediate(this.#run);
   }
 
-  /** Steps at once, with everything posted so far before these events. */
+  /** Runs a step immediately, with the pending events followed by the given ones. */
   now(...events: readonly Event[]): void {
     if (this.#stopped) return;
     if (this.#stepping) throw new ProgramError("a step was asked for inside a step");

@@ -1,5 +1,4 @@
-// The shapes that other packages hold on to: connection, listener, security, log entries.
-// Only types; how a transport moves bytes is the business of the transports.
+// The types of connections, listeners, transports, credentials and log entries.
 import type { Socket } from "node:net";
 import type { AcmeError, WireLimits, WireValue } from "@acme/protocol";
 import type { CommLimits } from "./limits.js";
@@ -16,10 +15,10 @@ export interface Security {
   readonly requireEncryption?: boolean | undefined;
 }
 
-/** Gives memory for a payload frame of more than 64 KiB, exactly so long; may be shared memory. */
+/** Allocates a buffer of exactly `bytes` for a payload frame larger than 64 KiB. It may be shared memory. */
 export type Allocate = (bytes: number) => Uint8Array;
 
-/** One thing worth telling an operator; the caller decides where it goes. */
+/** A log entry about a connection. */
 export interface CommLogEntry {
   readonly level: "info" | "warn" | "error";
   /** Stable name of what happened, such as `"bad-message"` or `"plaintext-on-tls"`. */
@@ -35,20 +34,20 @@ export type OnLog = (entry: CommLogEntry) => void;
 export interface CommOptions {
   security?: Security | undefined;
   allocate?: Allocate | undefined;
-  /** Floats that are whole arrive as `WholeFloat`, for who passes values on to Python. */
+  /** Whether to decode floats with integer values as `WholeFloat`, so that they stay floats if sent on to Python. */
   keepsFloats?: boolean | undefined;
   onLog?: OnLog | undefined;
-  /** Bounds of this connection; what is left out has the default of `commLimits`. */
+  /** Overrides of `commLimits` for this connection. */
   limits?: Partial<CommLimits> | undefined;
-  /** Bounds of the wire format; what is left out has the default of `wireLimits`. */
+  /** Overrides of `wireLimits` for this connection. */
   wireLimits?: Partial<WireLimits> | undefined;
 }
 
 export interface ConnectOptions extends CommOptions {
-  /** For look-up, connecting, TLS and handshake together; default `limits.connectTimeoutMs`. */
+  /** Total timeout for the DNS lookup, connection, TLS and handshake; default `limits.connectTimeoutMs`. */
   timeoutMs?: number | undefined;
   signal?: AbortSignal | undefined;
-  /** Try again with back-off while the peer refuses, until the time is up; default false. */
+  /** Whether to retry a refused connection with backoff until the timeout; default false. */
   retry?: boolean | undefined;
 }
 
@@ -57,28 +56,28 @@ export interface ListenOptions extends CommOptions {
   onConnection: (connection: Connection) => void;
 }
 
-/** Something that accepts connections; made by {@link listen}. */
+/** A server that accepts connections; created by {@link listen}. */
 export interface Listener {
-  /** Where to reach it: numeric IP and real port, also when it listens on a wildcard. */
+  /** The address to connect to. It has a real IP address and port, even for a wildcard listener. */
   readonly address: string;
-  /** All addresses that reach it; more than one for a wildcard. The first is `address`. */
+  /** All addresses of the listener, starting with `address`. A wildcard listener has several. */
   readonly addresses: readonly string[];
-  /** The process may end although somebody could still connect. */
+  /** Lets the process exit while the listener is open. */
   unref(): void;
-  /** Stops accepting. Connections that exist live on. */
+  /** Stops accepting connections. Existing connections stay open. */
   close(): Promise<void>;
 }
 
 /** Why a connection ended. */
 export interface CloseInfo {
-  /** Who ended it: this side, the peer, or an error on the way. */
+  /** Whether this side, the peer or an error closed the connection. */
   readonly by: "us" | "peer" | "error";
   readonly reason: string;
   /** Present when `by` is `"error"`. */
   readonly error?: AcmeError | undefined;
 }
 
-/** What passed through a connection so far, the handshake included. */
+/** The total traffic of a connection, including the handshake. */
 export interface ConnectionCounters {
   readonly bytesSent: number;
   readonly bytesReceived: number;
@@ -87,14 +86,14 @@ export interface ConnectionCounters {
 }
 
 /**
- * One ordered message channel each way. Messages are whatever the wire codec of `@acme/protocol`
- * takes; they arrive as it decodes them (maps are `Map`s).
+ * An ordered, bidirectional message channel. Messages are encoded with the wire codec of `@acme/protocol`,
+ * so maps arrive as `Map`s.
  */
 export interface Connection {
-  /** `scheme://ip:port` of the other end of the socket (for an accepted one: a passing port). */
+  /** The peer's `scheme://ip:port`. For an accepted connection, the port is ephemeral. */
   readonly peerAddress: string;
   readonly localAddress: string;
-  /** The peer said in its handshake that it is one of ours; dask's peers are not. */
+  /** Whether the peer announced acme's protocol in its handshake. False for Dask's peers. */
   readonly isAcmePeer: boolean;
   readonly isOpen: boolean;
   readonly closed: Promise<CloseInfo>;
@@ -103,54 +102,63 @@ export interface Connection {
   readonly writableLength: number;
   /** Messages that arrived and were neither read nor given to a callback. */
   readonly unreadCount: number;
-  /** Encodes once and queues; everything queued in one event-loop turn leaves together.
-   * @throws WireFormatError before anything is queued, ConnectionClosedError, LimitError */
+  /**
+   * Encodes and queues a message. All messages queued in one event-loop turn are sent together.
+   *
+   * @throws WireFormatError before anything is queued, ConnectionClosedError, LimitError
+   */
   send(message: WireValue | object): void;
   /** Queues an encoded message (frame 0 is the document); frames must not change afterwards. */
   sendEncoded(frames: readonly Uint8Array[]): void;
-  /** The same, but it leaves at once, after what was queued before: for the end of a turn. */
+  /** Like `sendEncoded`, but flushes the queue immediately. Meant for use at the end of a turn. */
   writeEncoded(frames: readonly Uint8Array[]): void;
-  /** Raises `limits.queuedBytes` by so much, once it is known that this peer is sent more at a time. */
+  /** Raises `limits.queuedBytes` by `bytes`, for a peer that is expected to receive large bursts. */
   allowQueued(bytes: number): void;
   /** Resolves when at most `limits.drainedBytes` are queued, or the connection has ended. */
   drained(): Promise<void>;
   /**
-   * From now on every batch (all messages of one chunk from the network) goes to the callback,
-   * beginning with what has already arrived. At most one callback; it replaces an earlier one.
+   * Delivers messages to a callback, in one batch per network read, starting with those that have already
+   * arrived. Replaces any previous callback.
    */
   onMessages(callback: (messages: WireValue[]) => void): void;
-  /** The next message, for conversations one at a time. Not together with `onMessages`.
-   * @throws ConnectionClosedError when it has ended and nothing is left to read */
+  /**
+   * Reads the next message. Cannot be combined with `onMessages`.
+   *
+   * @throws ConnectionClosedError if the connection has closed and no messages remain
+   */
   read(): Promise<WireValue>;
   /** Stops taking bytes from the network until {@link resume}; the peer's writes will stall. */
   pause(): void;
   resume(): void;
-  /** The process may end although the connection is open, as with node's own sockets. */
+  /** Lets the process exit while the connection is open. */
   unref(): void;
   /** Undoes {@link unref}. */
   ref(): void;
-  /** Sends what is queued, then ends. Resolves when it has ended; safe to call again. */
+  /** Sends the queued messages and closes the connection. Safe to call twice. */
   close(options?: { reason?: string | undefined }): Promise<CloseInfo>;
-  /** Ends at once; what is queued is lost. */
+  /** Closes the connection immediately, discarding queued messages. */
   abort(reason?: string): void;
-  /** Calls back when no byte has come or gone for so long. Returns what ends the watch; one at a time. */
+  /**
+   * Calls back after `stallMs` without any bytes sent or received. Returns a function that cancels the
+   * watch. Only one watch may be active at a time.
+   */
   onStall(stallMs: number, callback: () => void): () => void;
 }
 
 /** The frames of one encoded message; frame 0 is its document. */
 export type Frames = readonly Uint8Array[];
 
-/** What a transport tells its connection. */
+/** The callbacks through which a transport notifies its connection. */
 export interface TransportSink {
   /** All messages completed by one chunk from the network, and the chunk's size. */
   onFrames(messages: Frames[], bytes: number): void;
-  /** Queued bytes have left; look at `writableLength` again. */
+  /** Called when queued bytes have been sent, so that `writableLength` may have dropped. */
   onDrain(): void;
-  /** The bytes cannot be messages (WireFormatError or LimitError). The sink ends the transport. */
+  /** Called with a WireFormatError or LimitError for invalid data. The sink must close the transport. */
   onBadBytes(error: unknown): void;
-  /** The peer sends no more; what is queued must be written now or never. */
+  /** Called when the peer has finished sending. This is the last chance to write queued messages. */
   onEnding(): void;
-  /** It is over, told once and last; with an error unless the peer ended it properly. */
+  /** Called once, last of all, when the transport has closed. There is no error if it closed cleanly. */
   onEnd(error?: AcmeError): void;
 }
 
@@ -158,29 +166,29 @@ export interface TransportSink {
 export interface Transport {
   readonly peerAddress: string;
   readonly localAddress: string;
-  /** Bytes taken by `write` that have not left yet. */
+  /** Bytes passed to `write` that have not been sent yet. */
   readonly writableLength: number;
   /** Begins to deliver to the sink; called once. */
   start(sink: TransportSink): void;
-  /** Takes the messages of one turn and returns the bytes that they are on the wire. */
+  /** Writes the messages of one turn, and returns their size on the wire. */
   write(messages: readonly Frames[]): number;
   pause(): void;
   resume(): void;
-  /** Whether the process stays alive for it; at first it does. */
+  /** Sets whether the transport keeps the process alive, which it does initially. */
   keepAlive(yes: boolean): void;
   /** See {@link Connection.onStall}. */
   onStall(stallMs: number, callback: () => void): () => void;
   /**
-   * Ends after what was written has left. A long queue may take its time; a peer that takes
-   * nothing, or does not end in turn, is cut after the time limit.
+   * Closes the transport after all written data has been sent, however long that takes. Destroys it if the
+   * peer stops reading, or does not close its side, for `timeoutMs`.
    */
   end(reason: string, timeoutMs: number): void;
-  /** Ends at once. */
+  /** Closes the transport immediately. */
   destroy(): void;
 }
 
-/** What a listener does with each connection. */
+/** A listener's callback for each new transport. */
 export type Accept = (transport: Transport) => void;
 
-/** What a listener does with each socket. */
+/** A listener's callback for each accepted socket. */
 export type Take = (socket: Socket) => void;

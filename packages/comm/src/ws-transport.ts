@@ -1,5 +1,5 @@
-// Websockets as a transport: one binary websocket message with the frame count, then one per
-// frame. The library joins and masks; what it gives in one go is delivered as one batch.
+// The WebSocket transport. A message is sent as one binary WebSocket message with the frame count, followed
+// by one per frame. Messages that the `ws` library emits in the same tick are delivered as one batch.
 
 import type { Socket } from "node:net";
 import {
@@ -22,10 +22,10 @@ const normalEnd = 1000;
 const hourMs = 3_600_000;
 const reasonBytesMax = 100;
 
-/** What both roles of the `ws` library are given. */
+/** Returns the `ws` options shared by clients and servers. */
 export function wsOptions(options: CommOptions) {
   const maxPayload = options.wireLimits?.frameBytes ?? wireLimits.frameBytes;
-  // The library's own limit on closing would cut a long queue; `end` watches progress instead.
+  // The library's default close timeout would truncate a long queue, so `end` watches for stalls instead.
   return { perMessageDeflate: false, maxPayload, closeTimeout: hourMs } as const;
 }
 
@@ -41,7 +41,7 @@ export class WsTransport extends OverSocket implements Transport {
   #error: Error | undefined;
   #fault: unknown;
 
-  /** Make it before the websocket is open: the peer's first message may come with the opening. */
+  /** Must be called before the WebSocket opens, since the first message may arrive with the upgrade. */
   constructor(ws: WebSocket, socket: Socket, scheme: Scheme, options: CommOptions) {
     super(socket, scheme);
     this.#ws = ws;
@@ -113,7 +113,7 @@ export class WsTransport extends OverSocket implements Transport {
     this.#schedule();
   }
 
-  /** Large payload frames go to the caller's memory, if it has some. */
+  /** Copies large payload frames into memory from the `allocate` option, if that is set. */
   #place(frames: Uint8Array[]): Frames {
     const { allocate } = this.#options;
     if (allocate === undefined) return frames;
@@ -125,7 +125,7 @@ export class WsTransport extends OverSocket implements Transport {
     });
   }
 
-  /** The library emits all messages of a chunk before the next tick. */
+  /** Schedules delivery for the next tick, by which time the library has emitted all messages of a chunk. */
   #schedule(): void {
     if (this.#isScheduled || this.#sink === undefined) return;
     this.#isScheduled = true;
@@ -175,7 +175,7 @@ export class WsTransport extends OverSocket implements Transport {
 
 const sendOptions = { binary: true, compress: false } as const;
 
-/** Tries once to connect to a numeric host. Rejects with node's error, or the signal's reason. */
+/** Makes one attempt to connect to an IP address. Rejects with Node's error or the signal's reason. */
 export function connectWebSocket(
   address: Address,
   options: CommOptions,
@@ -190,14 +190,14 @@ export function connectWebSocket(
       ws.terminate();
     };
     signal.addEventListener("abort", onAbort, { once: true });
-    // The signal is that of all tries.
+    // All attempts share the signal, so listeners would pile up on it.
     ws.once("close", () => signal.removeEventListener("abort", onAbort));
     ws.once("error", reject);
     ws.once("unexpected-response", (_request, response) => {
       reject(new ConnectError(url, `the server answered with HTTP ${response.statusCode}`));
       ws.terminate();
     });
-    // The transport listens from here on: the server's first message may come with the answer.
+    // Create the transport now, since the server's first message may arrive with the upgrade response.
     ws.once("upgrade", ({ socket }) => {
       socket.setKeepAlive(true, socketOptions.keepAliveInitialDelay);
       const transport = new WsTransport(ws, socket, address.scheme, options);
@@ -210,8 +210,8 @@ export function connectWebSocket(
 }
 
 /**
- * Masks protect careless proxies from web pages that choose bytes; these peers are programs, and
- * masking in JavaScript would cost 15 ns a byte. A key of zeros is still a valid frame.
+ * Uses an all-zero mask, which is valid and avoids the 15 ns per byte that masking costs in JavaScript.
+ * Masking only protects proxies from malicious web pages, and our peers are not browsers.
  */
 function maskNothing(mask: Buffer): void {
   mask.fill(0);

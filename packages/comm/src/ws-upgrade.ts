@@ -1,5 +1,4 @@
-// From an accepted socket to a websocket, by way of an HTTP upgrade. Loaded only by who listens
-// on ws or wss, because few do.
+// Upgrades an accepted socket from HTTP to WebSocket. Loaded on demand, since few listeners use ws or wss.
 
 import { createServer as createHttpServer } from "node:http";
 import type { Socket } from "node:net";
@@ -24,15 +23,15 @@ export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept
   });
   const { handshakeTimeoutMs } = { ...commLimits, ...options.limits };
   return (socket) => {
-    // The websocket takes this limit off when it begins.
+    // The `ws` library clears this timeout after the upgrade.
     socket.setTimeout(handshakeTimeoutMs, () => socket.destroy());
     http.emit("connection", socket);
   };
 }
 
 /**
- * Browsers let every page connect to every address, this machine's loopback too, and name the page in
- * `Origin`. Programs have none.
+ * Rejects requests with an `Origin` header, which browsers send and our programs do not. Browsers let any
+ * web page open a WebSocket to any address, including loopback.
  */
 function refuseWebPages(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
   return ({ req: { headers, socket } }, answer) => {
