@@ -1,5 +1,4 @@
-// The settings after loading: an immutable view with typed reads whose errors name the file and
-// line of the value. It does not know where files are or how they are read.
+// An immutable view of the loaded settings, with typed getters whose errors give the value's file and line.
 
 import { ConfigError, type Origin } from "./errors.js";
 import {
@@ -18,9 +17,9 @@ import {
 } from "./units.js";
 
 /**
- * Loaded settings. Paths are dotted (`"distributed.comm.timeouts.connect"`), and `-` and `_` in a
- * name are the same. A setting that is set to nothing (`null`) is set: reads give `null` when their
- * default is `null`, otherwise they refuse it.
+ * Loaded settings. Paths are dotted (`"distributed.comm.timeouts.connect"`), and `-` and `_` in names are
+ * equivalent. A setting whose value is `null` counts as set: typed getters return `null` if their fallback
+ * is `null`, and throw otherwise.
  *
  * @example
  * ```ts
@@ -31,17 +30,17 @@ import {
 export class Config {
   readonly #tree: Tree;
 
-  /** Made by `loadConfig`, which is how settings are read. */
+  /** Use `loadConfig` to create instances. */
   constructor(tree: Tree) {
     this.#tree = tree;
   }
 
   /**
-   * Reads a value or a whole level as plain data.
+   * Reads a value or a whole section as plain data.
    *
    * @param path - dotted path
-   * @param fallback - returned when the setting is set nowhere
-   * @throws ConfigError `CONFIG_MISSING` when it is set nowhere and there is no fallback
+   * @param fallback - returned if the setting is not set
+   * @throws ConfigError `CONFIG_MISSING` if the setting is not set and there is no fallback
    */
   get<T = unknown>(path: string, ...fallback: [T?]): T {
     const node = findPath(this.#tree, path);
@@ -53,24 +52,24 @@ export class Config {
     });
   }
 
-  /** Whether the setting, or a level of that name, is set. */
+  /** Returns whether a setting or section exists. */
   has(path: string): boolean {
     return findPath(this.#tree, path) !== undefined;
   }
 
-  /** Where a value was set; undefined for levels and for settings that are set nowhere. */
+  /** Returns where a value was set, or undefined for a section or a missing setting. */
   origin(path: string): Origin | undefined {
     const node = findPath(this.#tree, path);
     return node === undefined || node instanceof Map ? undefined : node.origin;
   }
 
   /**
-   * Reads a size.
+   * Reads a size in bytes.
    *
    * @param path - dotted path
-   * @param fallback - bytes, or null, when the setting is set nowhere
-   * @param options - `wholeBytes`: what fractions such as `0.6` refer to
-   * @throws ConfigError `CONFIG_VALUE` when the value is no size
+   * @param fallback - returned if the setting is not set
+   * @param options - `wholeBytes`: the total to which fractions such as `0.6` refer
+   * @throws ConfigError `CONFIG_VALUE` if the value is not a size
    */
   getBytes<F extends number | null>(
     path: string,
@@ -81,11 +80,11 @@ export class Config {
   }
 
   /**
-   * Reads a duration in milliseconds; bare numbers are seconds unless `options` say else.
+   * Reads a duration in milliseconds. Bare numbers mean seconds unless `options` specifies another unit.
    *
    * @param path - dotted path
-   * @param fallback - milliseconds, or null, when the setting is set nowhere
-   * @throws ConfigError `CONFIG_VALUE` when the value is no duration
+   * @param fallback - returned if the setting is not set
+   * @throws ConfigError `CONFIG_VALUE` if the value is not a duration
    */
   getDurationMs<F extends number | null>(
     path: string,
@@ -97,7 +96,7 @@ export class Config {
     );
   }
 
-  /** Reads a number. @throws ConfigError `CONFIG_VALUE` when the value is none */
+  /** Reads a number. @throws ConfigError `CONFIG_VALUE` if the value is not a number */
   getNumber<F extends number | null>(path: string, fallback: F): number | F {
     return this.#read(path, fallback, (value) => {
       if (typeof value === "number") return value;
@@ -113,7 +112,7 @@ export class Config {
     });
   }
 
-  /** Reads a text; numbers are taken as written. @throws ConfigError `CONFIG_VALUE` for others */
+  /** Reads a string, converting a number to one. @throws ConfigError `CONFIG_VALUE` for other types */
   getString<F extends string | null>(path: string, fallback: F): string | F {
     return this.#read(path, fallback, (value) => {
       if (typeof value === "string" || typeof value === "number") return String(value);
@@ -121,7 +120,7 @@ export class Config {
     });
   }
 
-  /** A copy with more settings on top; names may be dotted paths. */
+  /** Returns a copy with the given overrides, whose keys may be dotted paths. */
   with(overrides: Readonly<Record<string, unknown>>): Config {
     const tree: Tree = new Map();
     mergeInto(tree, this.#tree);

@@ -1,8 +1,8 @@
-// Settings in environment variables: `DASK_JOBQUEUE__SLURM__QUEUE=x` is `jobqueue.slurm.queue`.
-// Ours (`ACME_…`) lie above dask's; which variables there are is the caller's to say.
+// Reads settings from environment variables. For example, `DASK_JOBQUEUE__SLURM__QUEUE=x` sets
+// `jobqueue.slurm.queue`.
 import { isPlainObject, setPath, type Tree, treeOf } from "./settings-tree.js";
 
-/** Variables that steer the reading itself and are no settings. */
+/** Variables that control how the configuration is loaded, and are not settings themselves. */
 const reserved = new Set(["CONFIG", "ROOT_CONFIG", "INTERNAL_INHERIT_CONFIG"]);
 
 /** Reads the settings of one prefix (`"DASK"` or `"ACME"`) out of the environment. */
@@ -11,7 +11,7 @@ export function environmentTree(
   prefix: string,
 ): Tree {
   const tree: Tree = new Map();
-  // Sorted, so that a variable for a level comes before those for values inside it.
+  // Sort, so that the variable for a section is applied before the variables for values inside it.
   for (const variable of Object.keys(env).sort()) {
     const text = env[variable];
     if (text === undefined || !variable.startsWith(`${prefix}_`)) continue;
@@ -28,9 +28,9 @@ export function environmentTree(
   return tree;
 }
 
-// Values of environment variables: dask reads them as Python literals and keeps whatever is none
-// as a string. Numbers, strings, lists, tuples, sets and dictionaries are read here; the JSON
-// spellings of true, false and null are taken too.
+// Like Dask, we parse a variable's value as a Python literal, and keep it as a string if that fails. The
+// parser below supports numbers, strings, lists, tuples, sets and dictionaries, and also JSON's true, false
+// and null.
 
 const words = new Map<string, boolean | null>([
   ["none", null],
@@ -43,15 +43,10 @@ const closers: Readonly<Record<string, string>> = { "[": "]", "(": ")", "{": "}"
 const token = /\s*(?:([[\](){},:])|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([^\s[\](){},:'"]+))/y;
 const number = /^[+-]?(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 
-/** Signals "not a literal" inside this file; the whole text is then the value. */
+/** Thrown internally when a text is not a Python literal. */
 class NotALiteral extends Error {}
 
-/**
- * Reads one value of an environment variable.
- *
- * @param text - the variable's value
- * @returns the Python literal as plain data, or the text itself when it is none
- */
+/** Parses a variable's value as a Python literal. Returns the text unchanged if it is not a literal. */
 export function interpretLiteral(text: string): unknown {
   const word = words.get(text.trim().toLowerCase());
   if (word !== undefined) return word;
@@ -99,7 +94,7 @@ function readNumber(text: string): number {
     const value = Number(text);
     if (Number.isSafeInteger(value)) return value;
   }
-  // Python has no number with a leading zero ("007"), so such texts are names, not numbers.
+  // Python does not allow integers with leading zeros, so "007" stays a string.
   if (!number.test(text) || /^[+-]?0\d+$/.test(text)) throw new NotALiteral();
   const value = Number(text.replaceAll("_", ""));
   const isInteger = /^[+-]?[\d_]+$/.test(text);

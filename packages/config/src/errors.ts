@@ -1,16 +1,15 @@
-// The one error of this package. It has the shape of every acme error (a literal `code`, structured
-// fields, the shared brand) without knowing the package that defines the base class, because
-// configuration depends on nothing of ours.
+// Defines `ConfigError`. It has the shape of every acme error (a literal `code`, structured fields and the
+// shared brand), but does not extend `AcmeError`, to avoid depending on the package that defines it.
 
 const brand: unique symbol = Symbol.for("acme.error") as never;
 
 /**
- * - `CONFIG_UNREADABLE`: a file named by `DASK_CONFIG` or `ACME_CONFIG` is absent or cannot be read
- * - `CONFIG_SYNTAX`: a file is not YAML or JSON
- * - `TEXT_ENCODING`: a file is neither UTF-8 nor UTF-16, and nothing tells what else it is
- * - `CONFIG_NOT_A_MAP`: a file, or a level of it, holds something else than names and values
- * - `CONFIG_MISSING`: a setting without a default is set nowhere
- * - `CONFIG_VALUE`: a value is not what the setting needs, or a text is not a size or a duration
+ * - `CONFIG_UNREADABLE`: the file named by `ACME_CONFIG` is missing or cannot be read
+ * - `CONFIG_SYNTAX`: a file is not valid YAML or JSON
+ * - `TEXT_ENCODING`: a file is neither UTF-8 nor UTF-16, and its encoding cannot be detected
+ * - `CONFIG_NOT_A_MAP`: a file or section is not a mapping of names to values
+ * - `CONFIG_MISSING`: a setting without a default is not set
+ * - `CONFIG_VALUE`: a value has the wrong type, or is not a valid size or duration
  */
 export type ConfigErrorCode =
   | "CONFIG_UNREADABLE"
@@ -22,7 +21,7 @@ export type ConfigErrorCode =
 
 /** Where a value came from: a file and line, or the name of an environment variable. */
 export interface Origin {
-  /** File the value stands in; absent for environment variables and for values given in code. */
+  /** The file that contains the value. Absent for environment variables and values given in code. */
   file?: string | undefined;
   /** Line in that file, counted from 1. */
   line?: number | undefined;
@@ -37,7 +36,7 @@ export interface ConfigErrorOptions extends Origin {
   cause?: unknown;
 }
 
-/** A configuration file, variable or value cannot be used; the message says where it stands. */
+/** Thrown for an invalid configuration file, variable or value. The message gives its location. */
 export class ConfigError extends Error {
   readonly code: ConfigErrorCode;
   readonly path: string | undefined;
@@ -66,7 +65,7 @@ export class ConfigError extends Error {
 }
 
 /**
- * Where a value was set, in words; undefined for values given in code.
+ * Describes where a value was set. Returns undefined for values given in code.
  *
  * @example
  * ```ts

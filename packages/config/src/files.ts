@@ -1,6 +1,6 @@
-// Finding and reading configuration files by dask's rules: places in a fixed order, inside a folder
-// every YAML and JSON file sorted by name, a missing place skipped. Each value keeps its file and
-// line, so that an error about it can say where it stands.
+// Finds and reads configuration files by Dask's rules: locations are searched in a fixed order, missing
+// ones are skipped, and the YAML and JSON files of a folder are read in order of name. Each value keeps its
+// file and line for error messages.
 
 import { readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -16,7 +16,7 @@ import { readTextFile, type TextFile } from "./text-file.js";
 const require = createRequire(import.meta.url);
 let loaded: typeof import("yaml") | undefined;
 
-/** Most machines have no file of settings, and loading the parser takes longer than all else. */
+/** Loads the YAML parser on demand. It is slow to load, and most machines have no configuration files. */
 function yaml(): typeof import("yaml") {
   loaded ??= require("yaml") as typeof import("yaml");
   return loaded;
@@ -25,16 +25,14 @@ function yaml(): typeof import("yaml") {
 /** A file or a folder of files that may hold settings. */
 interface ConfigPlace {
   path: string;
-  /** A required place that is absent or unreadable is an error; others are skipped, as in dask. */
+  /** Whether it is an error if the path is missing or unreadable. Otherwise it is skipped, as in Dask. */
   required: boolean;
 }
 
 /**
- * Where settings are looked for, lowest precedence first: dask's places, then ours.
+ * Returns the locations to search for settings, lowest precedence first: Dask's, and then acme's.
  *
- * @param env - environment variables; `DASK_CONFIG`, `ACME_CONFIG`, `DASK_ROOT_CONFIG` and
- *   `ACME_ROOT_CONFIG` name places
- * @param homeDir - the user's home folder
+ * @param env - `DASK_CONFIG`, `ACME_CONFIG`, `DASK_ROOT_CONFIG` and `ACME_ROOT_CONFIG` specify locations
  */
 export function configPlaces(
   env: Readonly<Record<string, string | undefined>>,
@@ -45,22 +43,23 @@ export function configPlaces(
     const named = env[`${prefix}_CONFIG`];
     return [
       { path: env[`${prefix}_ROOT_CONFIG`] || `/etc/${system}`, required: false },
-      // Sites put it into the Python environment that they give their users.
+      // HPC sites often put their configuration into the Python environment that they provide.
       ...[env.CONDA_PREFIX, env.VIRTUAL_ENV].flatMap((folder) =>
         folder ? [{ path: join(folder, "etc", system), required: false }] : [],
       ),
       { path: join(homeDir, ".config", system), required: false },
-      // dask also writes to DASK_CONFIG, so that file need not exist yet; ours is only ever read.
+      // Dask also writes to DASK_CONFIG, so that path may not exist yet. ACME_CONFIG is only read, so it
+      // must.
       ...(named ? [{ path: named, required: system === "acme" }] : []),
     ];
   });
-  // A place named twice counts where it was named last.
+  // If a path is listed twice, keep its last occurrence.
   return places.filter(
     ({ path }, index) => !places.some((other, at) => at > index && other.path === path),
   );
 }
 
-/** Reads every file of one place, later names over earlier ones. */
+/** Reads all files of one location. Files whose names sort later take precedence. */
 export function readPlace(place: ConfigPlace): Tree {
   const tree: Tree = new Map();
   for (const file of listFiles(place)) {
@@ -105,28 +104,28 @@ interface Source {
   readonly document: Document;
   readonly lines: LineCounter;
   readonly file: string;
-  /** Why letters beyond ASCII may be wrong. */
+  /** A warning if the encoding was guessed, in which case non-ASCII characters may be wrong. */
   readonly doubt: string | undefined;
-  /** How many levels deep the reading is; an alias to its own level would never end. */
+  /** The current nesting depth, used to detect an alias that refers to its own ancestor. */
   depth: number;
 }
 
 /**
- * Settings in one YAML or JSON text. An empty text holds none.
+ * Parses the settings in a YAML or JSON text, which may be empty.
  *
- * @param doubt - of the file's encoding: comments may have any letters then, settings only sure ones
+ * @param doubt - set if the encoding was guessed. Non-ASCII characters are then allowed only in comments.
  */
 export function parseConfigText(text: string, file: string, doubt?: string): Tree {
-  // dask leaves such files in every home: all that it could be told, as comments. Each start would take
-  // 60 ms longer with the parser.
+  // Skip files that contain only comments, which Dask leaves in users' home folders. Loading the parser for
+  // them would add 60 ms to every start.
   if (!/^[^\S\n]*[^\s#]/m.test(text)) return new Map();
   const lines = new (yaml().LineCounter)();
   const document = yaml().parseDocument(text.replaceAll(/\r\n?/g, "\n"), {
-    // dask reads YAML 1.1, where `on` and `yes` are true, and `12:00` is 720. Its longer clock times and
-    // its dates are left out: `walltime: 10:00:00` must stay the text the batch system is to see.
+    // Dask reads YAML 1.1, where `on` and `yes` are true and `12:00` is 720. We disable its dates and
+    // longer clock times, because `walltime: 10:00:00` must reach the batch system as a string.
     version: "1.1",
     customTags: (tags) => tags.flatMap(asWeReadIt),
-    // As in dask the later of two equal names counts; and `y` and `on` are two names to us.
+    // As in Dask, the last duplicate key wins. The check would also treat `y` and `on` as the same key.
     uniqueKeys: false,
     lineCounter: lines,
     prettyErrors: false,
@@ -196,7 +195,7 @@ function readMap(map: YAMLMap, source: Source): Tree {
   return tree;
 }
 
-/** A wrong letter in a path or an account is found out much later, and by somebody else. */
+/** Rejects non-ASCII settings if the encoding was guessed. A garbled path or account would fail much later. */
 function refuseDoubtful(setting: unknown, origin: Origin, { doubt }: Source): void {
   if (doubt === undefined || !/[^\0-\x7f]/.test(JSON.stringify(setting))) return;
   const message = "this setting has characters that are not UTF-8: save the file as UTF-8";
@@ -236,7 +235,7 @@ function readLeaf(node: Node | undefined, source: Source): unknown {
 }
 
 /**
- * The home folder of this user, or a path at which nothing is.
+ * Returns the user's home folder, or a nonexistent path if there is none.
  *
  * @example
  * ```ts

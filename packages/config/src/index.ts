@@ -1,5 +1,4 @@
-// Public API of this package: settings from files and the environment, and the units they are written in.
-// Nothing else is reachable from outside.
+// The public API of this package: settings, units, and reading text files and values.
 
 export { type UnknownOption, unknownOption } from "@acme/runtime/text";
 export { Config } from "./config.js";

@@ -1,7 +1,7 @@
-// Named limits of this package. Configuration is the user's own, so they catch mistakes, not
-// attacks.
+// The limits of this package. They guard against mistakes, not attacks, since users write their own
+// configuration.
 
 export const configLimits = {
-  /** Levels of nesting in a file; more means a level that contains itself. */
+  /** Maximum nesting depth of a file. Deeper nesting is taken to be a recursive alias. */
   depth: 64,
 } as const;

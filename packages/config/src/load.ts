@@ -1,5 +1,5 @@
-// Puts the layers together by dask's precedence. The one place of this package that looks at the
-// process, and only for the defaults of its parameters.
+// Loads the configuration by merging defaults, files, environment variables and overrides in Dask's order
+// of precedence.
 
 import { Config } from "./config.js";
 import { environmentTree } from "./environment.js";
@@ -9,21 +9,24 @@ import { mergeInto, type Tree, treeOf } from "./settings-tree.js";
 export interface LoadConfigOptions {
   /** Environment variables; those of this process by default. */
   env?: Readonly<Record<string, string | undefined>>;
-  /** Home folder, below which `.config/dask` and `.config/acme` are looked for. */
+  /** The home folder that contains `.config/dask` and `.config/acme`. */
   homeDir?: string;
-  /** Settings below everything else, as a package's own defaults are. */
+  /** Settings with the lowest precedence, such as a package's defaults. */
   defaults?: Readonly<Record<string, unknown>>;
-  /** Settings above everything else, as options given in code are. */
+  /** Settings with the highest precedence, such as options given in code. */
   overrides?: Readonly<Record<string, unknown>>;
 }
 
 /**
- * Loads the settings. From low to high: `defaults`; files below `/etc/dask`, `etc/dask` of the active
- * Python environment, `~/.config/dask`, `$DASK_CONFIG`, then the same places of acme; variables
- * `DASK_…`, then `ACME_…`, with `__` between levels; `overrides`.
+ * Loads the settings. The sources are, from lowest to highest precedence:
  *
- * @param options - layers, and the environment and home folder to look at
- * @throws ConfigError when a file is malformed, or `ACME_CONFIG` names one that cannot be read
+ * 1. `defaults`
+ * 2. Files in `/etc/dask`, `etc/dask` of the active Python environment, `~/.config/dask` and `$DASK_CONFIG`
+ * 3. Files in the corresponding locations for acme
+ * 4. Variables `DASK_…` and then `ACME_…`, with `__` between levels
+ * 5. `overrides`
+ *
+ * @throws ConfigError if a file is malformed, or the file named by `ACME_CONFIG` cannot be read
  * @example
  * ```ts
  * const config = loadConfig({ env: { ACME_JOBQUEUE__SLURM__QUEUE: "8GBXS" }, homeDir: "/home/ada" });

@@ -1,17 +1,17 @@
-// Nested settings and where each came from: merging in order, and dask's rule that `-` and `_` in
-// a name are the same. It knows neither files nor environment variables.
+// A tree of nested settings that records the origin of each value. Implements merging, and Dask's rule that
+// `-` and `_` in names are equivalent.
 import type { Origin } from "./errors.js";
 
-/** A level of settings. Maps, because names come from users. */
+/** A section of settings. It is a `Map` because the keys come from users. */
 export type Tree = Map<string, Leaf | Tree>;
 
-/** One value and where it was set. Lists are values: they replace, they do not merge. */
+/** A value and where it was set. Lists count as single values, so they are replaced rather than merged. */
 interface Leaf {
   readonly value: unknown;
   readonly origin: Origin;
 }
 
-/** The spelling under which `name` is already known in this level, else `name` itself. */
+/** Returns the spelling of `name` that the section already uses, or `name` if it is new. */
 export function canonicalName(level: Tree, name: string): string {
   if (level.has(name)) return name;
   const dashed = name.replaceAll("_", "-");
@@ -22,7 +22,7 @@ export function canonicalName(level: Tree, name: string): string {
   return name;
 }
 
-/** Lays `above` over `below`, in place: values of `above` win, levels are merged. */
+/** Merges `above` into `below` recursively. Values in `above` take precedence. */
 export function mergeInto(below: Tree, above: Tree): void {
   for (const [name, node] of above) {
     const known = canonicalName(below, name);
@@ -39,7 +39,7 @@ function copyTree(tree: Tree): Tree {
   return copy;
 }
 
-/** Sets one value by its dotted path, making the levels on the way. */
+/** Sets a value by its dotted path, creating sections as needed. */
 export function setPath(tree: Tree, path: string, node: Leaf | Tree): void {
   const names = path.split(".");
   const last = names.pop()!;
@@ -54,7 +54,7 @@ export function setPath(tree: Tree, path: string, node: Leaf | Tree): void {
   mergeInto(level, new Map([[last, node]]));
 }
 
-/** What stands at a dotted path, or undefined. */
+/** Returns the value or section at a dotted path, or undefined. */
 export function findPath(tree: Tree, path: string): Leaf | Tree | undefined {
   let node: Leaf | Tree | undefined = tree;
   for (const name of path.split(".")) {
@@ -64,7 +64,7 @@ export function findPath(tree: Tree, path: string): Leaf | Tree | undefined {
   return node;
 }
 
-/** Settings given in code; `a.b` in a name means two levels, as in dask's `config.set`. */
+/** Converts an object to a tree. Keys may be dotted paths, as in Dask's `config.set`. */
 export function treeOf(values: Readonly<Record<string, unknown>>, origin: Origin = {}): Tree {
   const tree: Tree = new Map();
   for (const [path, value] of Object.entries(values)) {
@@ -74,7 +74,7 @@ export function treeOf(values: Readonly<Record<string, unknown>>, origin: Origin
   return tree;
 }
 
-/** Plain objects out of a tree, for printing and for handing on. */
+/** Converts a tree to plain objects. */
 export function plainValue(node: Leaf | Tree): unknown {
   if (!(node instanceof Map)) return node.value;
   return Object.fromEntries([...node].map(([name, child]) => [name, plainValue(child)]));
@@ -84,7 +84,7 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** What a value is, for messages: "a list", "a string". */
+/** Describes a value's type for error messages, such as "a list" or "a string". */
 export function describeKind(value: unknown): string {
   if (value === null) return "nothing";
   if (Array.isArray(value)) return "a list";

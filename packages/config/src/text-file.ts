@@ -1,22 +1,21 @@
-// Text files as people have them: with a byte-order mark, in UTF-16, or in the code page of Windows.
-// Everything that reads a file which a person wrote reads it here. What the text means is others' to
-// say, and so are its line ends.
+// Decodes text files in the encodings that users commonly have: UTF-8 with or without a byte-order mark,
+// UTF-16 and Windows-1252. All files written by users should be read through this module.
 import { readFileSync } from "node:fs";
 import { ConfigError } from "./errors.js";
 
-/** What is in a text file. */
+/** A decoded text file. */
 export interface TextFile {
-  /** Without a byte-order mark; line ends are as they were. */
+  /** The text without its byte-order mark. Line endings are unchanged. */
   readonly text: string;
-  /** Set if the encoding was not certain: what a person should know of it. */
+  /** A warning for the user if the encoding was guessed. */
   readonly doubt: string | undefined;
 }
 
 /**
- * Reads a text file: UTF-8, UTF-16, or else Windows-1252, which is then told as a doubt.
+ * Reads a text file as UTF-8 or UTF-16. Falls back to Windows-1252, with a warning in `doubt`.
  *
- * @param path - of the file, or 0 for standard input
- * @throws ConfigError `TEXT_ENCODING` if it is in none of these; errors of the file system
+ * @param path - the file's path, or 0 for standard input
+ * @throws ConfigError `TEXT_ENCODING` for any other encoding; file system errors
  * @example
  * ```ts
  * const { text, doubt } = readTextFile("subjects.txt");
@@ -29,7 +28,7 @@ export function readTextFile(path: string | 0): TextFile {
 
 const lineEnd = /\r\n|\r|\n/;
 
-/** Bytes 80 to 9F of Windows-1252, where Latin-1 has control characters; blanks stand for nothing. */
+/** Bytes 80 to 9F of Windows-1252, where Latin-1 has control characters. Spaces mark unassigned bytes. */
 const windowsSigns = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
 
 /**
@@ -53,7 +52,7 @@ export function decodeText(bytes: Buffer, file: string): TextFile {
   }
 }
 
-/** Undefined if it is something else. Without a mark its letters are known by their zeros. */
+/** Decodes UTF-16, recognized by its byte-order mark or its zero bytes. Returns undefined for other encodings. */
 function readUtf16(bytes: Buffer): string | undefined {
   const mark = bytes.length < 2 ? 0 : bytes.readUInt16LE(0);
   const isMarked = mark === 0xfeff || mark === 0xfffe;
@@ -69,11 +68,11 @@ function readUtf16(bytes: Buffer): string | undefined {
 }
 
 /**
- * Other code pages look the same, but for this: languages written in Latin letters never have many
- * accents in a row, those of other scripts have nothing else.
+ * Decodes Windows-1252. Three non-ASCII bytes in a row are rejected as a sign of another code page: they
+ * are rare in languages with Latin letters, but normal in other scripts.
  */
 function readWindows(bytes: Buffer, file: string): TextFile {
-  // What is no UTF-8 becomes this sign; what is some stays, so that a mixture is seen.
+  // Invalid bytes become U+FFFD and valid UTF-8 is kept, which reveals a file with mixed encodings.
   const asUtf8 = bytes.toString("utf8");
   const line = strayLine(asUtf8);
   const latin = bytes.toString("latin1");
@@ -99,14 +98,14 @@ const strayLine = (asUtf8: string): number =>
 const withWindowsSigns = (latin: string): string =>
   latin.replaceAll(/[\x80-\x9f]/g, (code) => windowsSigns[code.charCodeAt(0) - 0x80] as string);
 
-// Source of Python says itself what it is in: https://peps.python.org/pep-0263.
+// Python source files can declare their encoding: https://peps.python.org/pep-0263.
 const pythonCoding = /^[ \t\f]*#.*?coding[:=][ \t]*([-\w.]+)/;
 
 /**
- * Reads source of Python as Python does: as UTF-8, unless one of the first two lines names another
+ * Reads a Python source file as Python does: as UTF-8, unless one of its first two lines declares an
  * encoding.
  *
- * @throws ConfigError `TEXT_ENCODING` if it is not in that encoding; errors of the file system
+ * @throws ConfigError `TEXT_ENCODING` if the file is not in that encoding; file system errors
  * @example
  * ```ts
  * readPythonFile("model.py"); // begins with "# -*- coding: latin-1 -*-" and has its letters
@@ -116,14 +115,19 @@ export function readPythonFile(path: string): string {
   return decodePython(readFileSync(path), path);
 }
 
-/** @param file - for messages @throws ConfigError `TEXT_ENCODING` */
+/**
+ * Decodes Python source as {@link readPythonFile} does.
+ *
+ * @param file - the file's name, for error messages
+ * @throws ConfigError `TEXT_ENCODING`
+ */
 export function decodePython(bytes: Buffer, file: string): string {
   const latin = bytes.toString("latin1");
   const [first = "", second = ""] = latin.split(lineEnd, 2);
   const isOnlyComment = /^[ \t\f]*(#|$)/.test(first);
   const named = (pythonCoding.exec(first) ?? pythonCoding.exec(isOnlyComment ? second : ""))?.[1];
   const name = latin.startsWith("\xef\xbb\xbf") ? "utf-8" : pythonName(named ?? "utf-8");
-  // The decoder takes all of these for one, and some versions of Node decode none of them right.
+  // `TextDecoder` treats these two encodings as the same, and some Node versions decode both incorrectly.
   if (name === "latin-1") return latin;
   if (name === "cp1252") return withWindowsSigns(latin);
   try {
@@ -139,7 +143,7 @@ export function decodePython(bytes: Buffer, file: string): string {
   }
 }
 
-/** One name for those that Python knows an encoding by, where ours differ. */
+/** Normalizes Python's aliases for UTF-8, Latin-1 and Windows-1252. */
 function pythonName(given: string): string {
   const name = given.toLowerCase().replaceAll("_", "-");
   if (/^(utf-?8|(us-)?ascii)(-|$)/.test(name)) return "utf-8";

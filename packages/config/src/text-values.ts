@@ -4,7 +4,7 @@ import { asFloat, type WholeFloat } from "@acme/runtime/values";
 import type { ValueType } from "./names.js";
 import { parseExactNumber } from "./units.js";
 
-/** A number that keeps all digits of an id, or infinity as Python, R and JavaScript write it. */
+/** Like `parseExactNumber`, but also accepts infinity as Python, R and JavaScript write it. */
 export function parseInputNumber(text: string): number | undefined {
   if (!/^[+-]?inf(?:inity)?$/i.test(text)) return parseExactNumber(text);
   return text.startsWith("-") ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
@@ -18,7 +18,7 @@ const isIntegerText = (text: string): boolean => /^[+-]?\d+$/.test(text);
  * @param written - the text that the number was read from
  */
 export function pythonNumber(value: number, written: string): number | WholeFloat {
-  // Adding zero makes the int 0 of "-0".
+  // Adding zero turns -0 into 0, since Python's ints have no negative zero.
   return isIntegerText(written) ? value + 0 : asFloat(value);
 }
 
@@ -26,10 +26,10 @@ export function pythonNumber(value: number, written: string): number | WholeFloa
 export const isMissingText = (text: string): boolean => /^(?:n\/a|na|nan)?$/i.test(text);
 
 /**
- * Two different texts that would become the same number, such as `1.1` and `1.10`.
+ * Finds two different texts that would become the same number, such as `1.1` and `1.10`.
  *
- * @param isPython - `1` and `1.0` differ by their types
- * @returns undefined if numbers tell all of them apart
+ * @param isPython - whether `1` and `1.0` count as different, because their Python types differ
+ * @returns undefined if there is no such pair
  */
 export function findSameNumber(
   texts: readonly string[],
@@ -46,7 +46,7 @@ export function findSameNumber(
     for (const text of texts) {
       const value = Number(text);
       if ((String(value) === text) !== isShortest || parseExactNumber(text) === undefined) continue;
-      // -0.0 is a number of its own, which a Map would take for 0.
+      // Skip -0.0, which is a distinct number although a Map treats it as 0.
       if (Object.is(value, -0)) continue;
       const other = seen.get(value);
       if (other !== undefined && other !== text) return [other, text];
@@ -56,25 +56,25 @@ export function findSameNumber(
   return undefined;
 }
 
-/** `12E3` is as likely the name of a sample as a number: programs write `1.2E+04` or `12e3`. */
+/** Whether a text like `12E3` may be a sample name. Programs write such numbers as `1.2E+04` or `12e3`. */
 export const looksLikeName = (text: string): boolean => /^\d+E\d+$/.test(text);
 
-/** A text such as `FALSE`, which JavaScript would take for true. */
+/** Whether a text spells "false" in any case. As a string, it would be truthy in JavaScript. */
 export const looksLikeFalse = (text: string): boolean => /^false$/i.test(text);
 
 /** A text that a Python user probably means as `None`, `True` or `False`. A plain `none` is often a name. */
 export const looksLikePythonConstant = (text: string): boolean =>
   /^(?:None|null|NULL)$/.test(text) || /^(?:true|false)$/i.test(text);
 
-/** What a text can become. Only Python gets whole floats, and only the type `int` gives a bigint. */
+/** The result of converting a text. `WholeFloat` is used only for Python, and bigint only for the type `int`. */
 export type TextValue = string | number | bigint | WholeFloat | boolean | null;
 
 /**
- * A text as the type that the user stated. `None` and `null` are null. Missing values are NaN among
- * numbers and floats, and null among ints and booleans.
+ * Converts a text to the type that the user specified. `None` and `null` become null. Missing values become
+ * NaN for numbers and floats, and null for ints and booleans.
  *
- * @param isPython - the value is for a Python function, which tells floats from ints
- * @returns undefined if it is not of that type
+ * @param isPython - whether the value is for a Python function, which distinguishes floats from ints
+ * @returns undefined if the text is not valid for that type
  */
 export function convertText(
   text: string,
@@ -98,7 +98,7 @@ function booleanOf(text: string): boolean | undefined {
   return /^(?:false|f|no|n|0)$/i.test(text) ? false : undefined;
 }
 
-/** Also `1e6` and `3.0`, which is how pandas writes a column of ints with missing values. */
+/** Parses an integer. Accepts `1e6` and `3.0`, since pandas writes int columns with missing values as floats. */
 function integerOf(text: string): number | bigint | undefined {
   const value = parseExactNumber(text);
   if (Number.isSafeInteger(value)) return (value as number) + 0;

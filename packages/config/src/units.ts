@@ -1,5 +1,5 @@
-// Sizes and durations as people write them, with dask's meaning: "4 GiB", "4GB", "500ms", "2h",
-// and the clock times of batch systems. It knows nothing of files or settings.
+// Parses and formats sizes and durations as Dask does ("4 GiB", "4GB", "500ms", "2h"). Also parses the
+// clock times of batch systems.
 import { ConfigError } from "./errors.js";
 
 const letters = "kmgtp";
@@ -38,27 +38,27 @@ interface Quantity {
 function parseQuantity(text: string): Quantity | undefined {
   const match = quantity.exec(text.replaceAll(/\s/g, ""));
   if (match === null || match[0] === "") return undefined;
-  // Without a number the unit counts once, as in dask: "MB" is one megabyte.
+  // As in Dask, the number defaults to 1, so "MB" is one megabyte.
   const amount = match[1] === undefined ? 1 : Number(match[1].replaceAll("_", ""));
   return { amount, unit: match[2]!.toLowerCase() };
 }
 
 export interface ParseBytesOptions {
   /**
-   * The whole that a fraction refers to, in bytes. With it, bare numbers of at most 1 (`0.5`,
-   * `"0.5"`) and percentages (`"50%"`) are shares of the whole, as in dask's memory limits.
+   * The total in bytes to which fractions refer. If set, bare numbers up to 1 (`0.5`, `"0.5"`) and
+   * percentages (`"50%"`) are fractions of it, as in Dask's memory limits.
    */
   wholeBytes?: number;
 }
 
 /**
- * Reads a size the way dask does. Decimal units (`kB`, `MB`, `GB`, also `k`, `M`, `G`) are powers
- * of 1000, binary ones (`KiB`, `MiB`, `GiB`, also `Ki`, …) powers of 1024; case does not matter.
+ * Parses a size as Dask does. Decimal units (`kB`, `MB`, `GB`, `k`, `M`, `G`) are powers of 1000, and
+ * binary units (`KiB`, `MiB`, `GiB`, `Ki`, …) are powers of 1024. Case does not matter.
  *
- * @param value - a number of bytes, or a text such as `"4 GiB"`, `"500MB"`, `"1e6"`
- * @param options - `wholeBytes` turns fractions into shares of it
- * @returns whole bytes, rounded down
- * @throws ConfigError `CONFIG_VALUE` when the text is no size, or is negative
+ * @param value - a number of bytes, or a string such as `"4 GiB"`, `"500MB"` or `"1e6"`
+ * @param options - `wholeBytes`: the total to which fractions refer
+ * @returns the number of bytes, rounded down
+ * @throws ConfigError `CONFIG_VALUE` if the value is not a size, or is negative
  * @example
  * ```ts
  * parseBytes("4 GiB"); // 4294967296
@@ -85,18 +85,17 @@ function toBytes({ amount, unit }: Quantity, wholeBytes?: number): number | unde
 }
 
 export interface ParseDurationOptions {
-  /** Unit of numbers and texts without one; dask's is seconds. */
+  /** The unit of bare numbers; default: seconds, as in Dask. */
   defaultUnit?: "ms" | "s" | "m" | "h";
 }
 
 /**
- * Reads a duration the way dask does, and the clock times of batch systems: `mm:ss`, `hh:mm:ss`,
- * `d-hh`, `d-hh:mm`, `d-hh:mm:ss`.
+ * Parses a duration as Dask does. Also accepts the clock times of batch systems: `mm:ss`, `hh:mm:ss`,
+ * `d-hh`, `d-hh:mm` and `d-hh:mm:ss`.
  *
- * @param value - a number (seconds unless `defaultUnit` says else), or a text such as `"500ms"`
- * @param options - the unit of bare numbers
+ * @param value - a number (in `defaultUnit`, or seconds), or a string such as `"500ms"`
  * @returns milliseconds, possibly fractional
- * @throws ConfigError `CONFIG_VALUE` when the text is no duration, or is negative
+ * @throws ConfigError `CONFIG_VALUE` if the value is not a duration, or is negative
  * @example
  * ```ts
  * parseDurationMs("1 min"); // 60000
@@ -166,7 +165,7 @@ export function formatDuration(durationMs: number): string {
 }
 
 /**
- * A time for names of files: `20261231-235959`, in local time as all clocks around the user.
+ * Formats a timestamp for file names, such as `20261231-235959`, in the user's local time.
  *
  * @example
  * ```ts
@@ -180,11 +179,11 @@ export function formatStamp(time: Date): string {
 }
 
 /**
- * Reads a number as people write it, if nothing of the text is lost: `007` is a name, and a number
- * would round an id of twenty digits.
+ * Parses a number unless that would lose information, such as the zeros of `007` or the digits of a long
+ * id.
  *
- * @param text - without blanks around it
- * @returns undefined if it is to stay text
+ * @param text - must have no surrounding whitespace
+ * @returns undefined if the text should stay a string
  * @example
  * ```ts
  * parseExactNumber("-1.5e3"); // -1500
