@@ -1,5 +1,5 @@
-// From what a user names (a cluster, a contact file, an address) to an address and the credentials
-// for it. Reads files; connects to nobody.
+// Resolves a cluster name, contact file or address to a scheduler's address and credentials, using only
+// files.
 
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -14,19 +14,19 @@ import { ContactFileError, NoCredentialsError } from "./errors.js";
 import { clustersFolder, fileNames, listClusters } from "./places.js";
 import { withoutHome } from "./private-files.js";
 
-/** Where a scheduler is and how to get in. */
+/** A scheduler's address and the credentials for connecting to it. */
 export interface Access {
   readonly address: string;
-  /** Undefined where none is needed: plaintext and memory. */
+  /** Undefined if no credentials are needed, as for plaintext and in-process connections. */
   readonly security: Security | undefined;
   /** Where the credentials were found. */
   readonly directory: ClusterDirectory | undefined;
 }
 
 /**
- * Access to a cluster by its name or the path of its directory.
+ * Looks up a cluster by its name or the path of its directory.
  *
- * @throws ContactFileError if it has no scheduler now, and what is wrong with its directory
+ * @throws ContactFileError if it has no running scheduler; the errors of `openClusterDirectory`
  */
 export function accessByName(nameOrFolder: string): Access {
   const directory = openClusterDirectory(nameOrFolder);
@@ -39,10 +39,10 @@ export function accessByName(nameOrFolder: string): Access {
 }
 
 /**
- * Access through a contact file. Credentials lie beside it, or where it says, or where another
- * contact file names the same address.
+ * Looks up a cluster by its contact file. Searches for credentials next to the file, then in the directory
+ * that it names, and then among the user's clusters with the same address.
  *
- * @throws ContactFileError, NoCredentialsError, and what is wrong with the credentials found
+ * @throws ContactFileError, NoCredentialsError; the errors of `openClusterDirectory`
  */
 export function accessByFile(path: string): Access {
   const contact = readContactFile(path);
@@ -50,10 +50,10 @@ export function accessByFile(path: string): Access {
 }
 
 /**
- * Access to an address.
+ * Looks up the credentials for an address.
  *
- * @param address - without a scheme it must be that of a cluster of this user
- * @throws NoCredentialsError, and what is wrong with the credentials found
+ * @param address - the scheme may be omitted for one of the user's own clusters
+ * @throws NoCredentialsError; the errors of `openClusterDirectory`
  */
 export function accessByAddress(address: string): Access {
   if (isPlain(address)) return { address, security: undefined, directory: undefined };
@@ -76,7 +76,7 @@ function directoryOf(path: string, contact: Contact): ClusterDirectory | undefin
   return isPlain(contact.address) ? undefined : findClusterByAddress(contact.address);
 }
 
-/** @throws NoCredentialsError if some are needed */
+/** @throws NoCredentialsError if the address needs credentials and there are none */
 function accessOf(address: string, directory: ClusterDirectory | undefined): Access {
   if (directory !== undefined || isPlain(address)) {
     return { address, security: directory?.security, directory };
@@ -84,15 +84,14 @@ function accessOf(address: string, directory: ClusterDirectory | undefined): Acc
   throw new NoCredentialsError(address, `${clustersFolder()}${withoutHome()}`);
 }
 
-// Finds the cluster that an address belongs to, through the contact files of the user's clusters,
-// so that an address alone is enough for programs of the same user. Connects to nobody.
 
 /**
- * The cluster whose scheduler listens on an address.
+ * Searches the contact files of the user's clusters for a scheduler's address. This lets the same user's
+ * programs connect with only an address.
  *
  * @param address - with or without a scheme
- * @returns undefined if no contact file of this user names it
- * @throws what is wrong with the directory that names it
+ * @returns undefined if no contact file has the address
+ * @throws the errors of `openClusterDirectory`
  * @example
  * ```ts
  * const security = findClusterByAddress("tls://127.0.0.1:8786")?.security;
@@ -100,7 +99,7 @@ function accessOf(address: string, directory: ClusterDirectory | undefined): Acc
  */
 export function findClusterByAddress(address: string): ClusterDirectory | undefined {
   const wanted = plain(address);
-  // A scheduler that was killed leaves its contact file: the newest one tells the truth.
+  // A killed scheduler leaves its contact file behind, so prefer the newest.
   const [newest] = listClusters()
     .map((name) => join(clustersFolder(), name))
     .filter((folder) => addressesIn(folder).some((each) => isSame(each, wanted)))
@@ -109,7 +108,7 @@ export function findClusterByAddress(address: string): ClusterDirectory | undefi
 }
 
 function addressesIn(folder: string): readonly string[] {
-  // No scheduler there, or none that can be read: others may still be the one.
+  // Skip a missing or unreadable contact file, since another cluster may still match.
   return orElse(() => readContactFile(join(folder, fileNames.contact)).addresses, []);
 }
 
@@ -121,7 +120,7 @@ const isSame = (listed: string, wanted: string): boolean => {
 const writtenMs = (folder: string): number =>
   statNow(join(folder, fileNames.contact))?.mtimeMs ?? 0;
 
-/** A host in its usual spelling. */
+/** Normalizes an address for comparison. */
 function plain(address: string): string {
   return address.replace(/\/$/, "").replace(/(^|:\/\/)localhost:/, "$1127.0.0.1:");
 }
@@ -129,11 +128,10 @@ function plain(address: string): string {
 const setting = "distributed.comm.require-encryption";
 
 /**
- * Lets addresses pass that the configuration allows. Where dask's `require-encryption` is set to true
- * (a file, or `DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION`), those are `tls://`, `wss://` and `inproc://`.
+ * Rejects unencrypted addresses if Dask's `require-encryption` setting is true, in a file or in
+ * `DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION`. `tls://`, `wss://` and `inproc://` are always allowed.
  *
- * @throws TlsRequiredError naming the first one that is not allowed, and where the setting was set;
- *   ConfigError
+ * @throws TlsRequiredError with the first rejected address and the setting's origin; ConfigError
  * @example
  * ```ts
  * await refuseUnlessEncrypted(["tcp://127.0.0.1:8786"]);
@@ -142,7 +140,7 @@ const setting = "distributed.comm.require-encryption";
 export async function refuseUnlessEncrypted(addresses: readonly string[]): Promise<void> {
   const plain = addresses.find((address) => plaintextWarning(address) !== undefined);
   if (plain === undefined) return;
-  // Most clusters are encrypted, and need not wait for files of settings.
+  // Load the configuration only now, so that encrypted clusters do not pay for it.
   const { describeOrigin, loadConfig } = await import("@acme/config");
   const config = loadConfig();
   if (!isRequired(config)) return;
@@ -155,10 +153,10 @@ export async function refuseUnlessEncrypted(addresses: readonly string[]): Promi
   );
 }
 
-/** Not set and None are one. */
+/** Returns whether encryption is required. An unset value and None both mean false. */
 function isRequired(config: Config): boolean {
   const value = config.get(setting, null);
-  // To dask 1 is as good as True.
+  // Dask accepts 1 for True.
   if (typeof value === "number") return value !== 0;
   return config.getBoolean(setting, null) === true;
 }

@@ -1,10 +1,10 @@
-// Makes the certificates of a cluster: an authority of its own, and one certificate signed by it
-// that all its peers show. Keys and signatures are node's; files are others' business.
+// Generates a cluster's certificates: its own certificate authority, and one signed certificate that all
+// peers present. Node creates the keys and signatures, and this file does the DER encoding.
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 import type { Certificates, Validity } from "./check-certificates.js";
 import { credentialLimits } from "./limits.js";
 
-// This file is the entry `@acme/credentials/certificates`, which was released with these names.
+// Earlier releases exported these names from this entry point, `@acme/credentials/certificates`.
 export { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
 export type { Certificates, Validity };
 
@@ -39,13 +39,13 @@ const octetString = (bytes: Uint8Array): Buffer => element(tags.octetString, byt
 const utf8String = (text: string): Buffer => element(tags.utf8String, Buffer.from(text));
 const yes = (): Buffer => element(tags.boolean, Buffer.of(0xff));
 
-/** A field with a number of its own, such as `[0]`, around what it holds. */
+/** Encodes a context-specific field, such as `[0]`, that contains other elements. */
 const tagged = (number: number, ...parts: Uint8Array[]): Buffer => element(0xa0 | number, ...parts);
 
-/** A field with a number of its own that is plain bytes. */
+/** Encodes a context-specific field that contains raw bytes. */
 const taggedBytes = (number: number, bytes: Uint8Array): Buffer => element(0x80 | number, bytes);
 
-/** @param bytes - of a number that is not negative, the highest first */
+/** @param bytes - an unsigned big-endian integer */
 function integer(bytes: Uint8Array): Buffer {
   let from = 0;
   while (from < bytes.length - 1 && bytes[from] === 0) from += 1;
@@ -53,7 +53,7 @@ function integer(bytes: Uint8Array): Buffer {
   return element(tags.integer, Buffer.of(...((rest[0] ?? 0) > 0x7f ? [0] : [])), rest);
 }
 
-/** @param unused - bits at the end of the last byte that do not count */
+/** @param unused - the number of padding bits in the last byte */
 const bitString = (bytes: Uint8Array, unused = 0): Buffer =>
   element(tags.bitString, Buffer.of(unused), bytes);
 
@@ -63,7 +63,7 @@ function objectId(dotted: string): Buffer {
   return element(tags.objectId, Buffer.from([first * 40 + second, ...rest.flatMap(base128)]));
 }
 
-/** Whole seconds; the form depends on the year. */
+/** Encodes a time in whole seconds: as UTCTime before 2050, and as GeneralizedTime from then on. */
 function time(ms: number): Buffer {
   const text = `${new Date(ms).toISOString().slice(0, 19).replace(/[-:T]/g, "")}Z`;
   const isLate = Number(text.slice(0, 4)) >= 2050;
@@ -87,24 +87,24 @@ function lengthOf(length: number): number[] {
   return length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
 }
 
-/** Bits of the key usage, the first one highest. */
+/** Key usage flags, most significant bit first. */
 const digitalSignature = bitString(Buffer.of(0x80), 7);
 const signCertificates = bitString(Buffer.of(0x06), 1);
 const commonNameLength = 64;
-/** An uncompressed point of P-256 at the end of the encoded public key. */
+/** Size of the uncompressed P-256 point at the end of an encoded public key. */
 const pointBytes = 65;
 
-/** The usual validity of certificates made now. */
+/** Returns the default validity period of certificates generated at `nowMs`. */
 export function validityFrom(nowMs: number): Validity {
   const { backdateMs, validityMs } = credentialLimits;
   return { fromMs: nowMs - backdateMs, untilMs: nowMs + validityMs };
 }
 
 /**
- * Makes the certificates of a cluster, in about a millisecond.
+ * Generates the certificates of a cluster, which takes about a millisecond.
  *
- * @param name - of the cluster; people see it in the certificates
- * @param validity - default: since an hour ago, for a year
+ * @param name - the cluster's name, which appears in the certificates
+ * @param validity - default: from an hour ago until a year from now
  * @example
  * ```ts
  * const { ca, cert, key } = makeCertificates("analysis");
@@ -113,7 +113,8 @@ export function validityFrom(nowMs: number): Validity {
 export function makeCertificates(name: string, validity = validityFrom(Date.now())): Certificates {
   const authority = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const peer = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  // Two authorities of one name would be told apart only by a failing signature.
+  // Make the name unique. A mix-up of two authorities with the same name would show only as a bad
+  // signature.
   const issuer = `acme authority ${randomBytes(6).toString("hex")} ${name}`;
   const signed = { issuer, signer: authority, validity };
   const ca = certificate({ ...signed, subject: issuer, owner: authority, isAuthority: true });
@@ -157,7 +158,7 @@ function certificate(parts: CertificateParts): string {
   return pem("CERTIFICATE", sequence(body, algorithm, bitString(signature)));
 }
 
-/** What strict verifiers (OpenSSL's, as of Python 3.13) demand. */
+/** Returns the extensions that strict verifiers require, such as OpenSSL as used by Python 3.13. */
 function extensions({ owner, signer, isAuthority }: CertificateParts): Buffer[] {
   const authorityKey = sequence(taggedBytes(0, keyIdentifier(signer)));
   const both = [
@@ -194,7 +195,7 @@ const encodedKey = ({ publicKey }: KeyPair): Buffer =>
 const keyIdentifier = (pair: KeyPair): Buffer =>
   createHash("sha1").update(encodedKey(pair).subarray(-pointBytes)).digest();
 
-/** 127 random bits, never zero. */
+/** Returns a random, positive serial number of 16 bytes. */
 function serialNumber(): Buffer {
   const bytes = randomBytes(16);
   bytes[0] = ((bytes[0] as number) & 0x7f) | 0x40;

@@ -1,16 +1,15 @@
-// Whether certificates can be used now, and in words why not. Reads no files; what happens between
-// two peers is the business of their connection.
+// Checks that a cluster's certificates match and are currently valid, and explains any problem.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { commandText } from "@acme/runtime";
 import { CredentialsError } from "./errors.js";
 import { nameOf } from "./places.js";
 
-/** What every peer of one cluster has, as PEM text. */
+/** The credentials shared by all peers of a cluster, as PEM text. */
 export interface Certificates {
-  /** The authority. Its key is forgotten as soon as it has signed. */
+  /** The CA certificate. Its private key is discarded after signing. */
   readonly ca: string;
-  /** For servers and clients alike. */
+  /** The certificate used by both servers and clients. */
   readonly cert: string;
   readonly key: string;
 }
@@ -37,7 +36,7 @@ export const inFolder = (folder: string): CertificateOrigin => ({
     "which makes new ones",
 });
 
-/** Of the command line, for a cluster in this folder. */
+/** The origin of certificates given on the command line for the cluster in `folder`. */
 export const givenFor = (folder: string): CertificateOrigin => ({
   folder,
   where: "given with --tls-cert and --tls-ca-file",
@@ -69,7 +68,11 @@ export function checkCertificates(
   );
 }
 
-/** From when to when all of them are valid. @throws CredentialsError if they make no sense */
+/**
+ * Returns the period in which the whole certificate chain is valid.
+ *
+ * @throws CredentialsError if the certificates are malformed or do not match
+ */
 export function validityOf(
   { ca, cert, key }: Certificates,
   { folder, where, remedy }: CertificateOrigin,
@@ -79,7 +82,7 @@ export function validityOf(
     const chain = each(cert);
     const [peer] = chain;
     const last = chain.at(-1);
-    // A chain from elsewhere may have authorities in between.
+    // A chain supplied by the user may include intermediate authorities.
     const isSigned = authorities.some((authority) => last?.verify(authority.publicKey));
     if (!isSigned || !peer?.checkPrivateKey(createPrivateKey(key))) {
       throw new Error("they do not belong together");

@@ -1,5 +1,5 @@
-// Gives a scheduler the directory of its cluster: a new one, or that of a scheduler that is gone.
-// Whether one is gone is not guessed from process numbers: whoever holds the name can prove it.
+// Claims a cluster directory for a starting scheduler, by creating it or reusing that of a dead scheduler.
+// It checks whether the previous scheduler is alive by connecting to it, since process ids are unreliable.
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -22,7 +22,7 @@ import { credentialLimits } from "./limits.js";
 import { checkClusterName, folderOf, nameOf } from "./places.js";
 import { writePrivateFile } from "./private-files.js";
 
-/** A batch job, and how often it was started again. */
+/** A batch job's id and restart count. */
 export interface JobLife {
   readonly id: string;
   readonly restarts: number;
@@ -31,21 +31,19 @@ export interface JobLife {
 export interface ClaimOptions {
   readonly certificates?: Certificates | undefined;
   readonly job?: JobLife | undefined;
-  /** The scheduler that runs there may go on until another one has announced itself. */
+  /** Whether to allow a scheduler that is still running, which continues until the new one has announced itself. */
   readonly takesOver?: boolean | undefined;
 }
 
 /**
- * Makes the directory of a cluster, or takes over that of a scheduler that has ended. Certificates
- * that end soon are made anew, and so are those that an earlier scheduler was given when this one is
- * given none; the token stays.
+ * Creates a cluster's directory, or reuses that of a scheduler that has exited. Regenerates the
+ * certificates if they expire soon, or if they were supplied by the user last time but not this time. The
+ * token is kept.
  *
- * @param nameOrFolder - a name below the user's clusters, or a path
- * @param options - `certificates` to use instead of such that are made here; `job`: that of the
- *   scheduler which claims it, whose own earlier life is over; `takesOver`: leaves everything as it is
- *   for the scheduler that runs there
- * @throws ClusterNameError if a scheduler that runs has the name, LooseCredentialsError,
- *   ContactFileError
+ * @param nameOrFolder - a cluster name, or the path of its directory
+ * @param options - `certificates` replaces the generated ones. `job` is this scheduler's batch job, whose
+ *   earlier incarnations count as dead. `takesOver` leaves the directory unchanged for a running scheduler.
+ * @throws ClusterNameError if a running scheduler has the name, LooseCredentialsError, ContactFileError
  * @example
  * ```ts
  * const { security, files } = await claimClusterDirectory("analysis");
@@ -57,26 +55,27 @@ export async function claimClusterDirectory(
 ): Promise<ClusterDirectory> {
   const folder = folderOf(nameOrFolder);
   checkClusterName(nameOf(folder));
-  // Before anything is replaced by them.
+  // Validate the given certificates before they replace existing ones.
   if (given !== undefined) checkCertificates(given, givenFor(folder), Date.now());
   if (!existsSync(folder)) {
     return remember(given, createClusterDirectory(folder, { certificates: given }));
   }
   const found = readClusterDirectory(folder);
   const contact = found.contact();
-  // Its peers know no other certificates.
+  // Keep the certificates, because the running scheduler's workers and clients have no others.
   if (contact !== null && takesOver) return found;
   if (contact !== null) {
     if (!isEarlierLife(contact, job)) await assertGone(contact, found);
     removeFileSync(found.files.contact);
   }
-  // Whoever leaves the certificates out that were given before wants a cluster for one user alone.
+  // A user who no longer supplies certificates expects a private cluster, so do not reuse the supplied
+  // ones.
   const wereGiven = existsSync(join(folder, givenMark));
   if (given === undefined && !wereGiven && isUsable(found)) return found;
   return remember(given, renewClusterDirectory(folder, given));
 }
 
-/** In a directory whose certificates a scheduler brought along; others may have such too. */
+/** A marker file that says the certificates were supplied by the user, so other people may have matching ones. */
 const givenMark = "given";
 
 function remember(given: Certificates | undefined, directory: ClusterDirectory): ClusterDirectory {
@@ -84,7 +83,7 @@ function remember(given: Certificates | undefined, directory: ClusterDirectory):
   return directory;
 }
 
-/** A job runs once at a time: what it announced before it was started again is gone. */
+/** Whether this job wrote the contact file before it was restarted, in which case that scheduler is dead. */
 const isEarlierLife = (contact: Contact, job: JobLife | undefined): boolean =>
   job !== undefined && contact.jobId === job.id && contact.restarts < job.restarts;
 
@@ -125,7 +124,7 @@ async function assertGone(contact: Contact, directory: ClusterDirectory): Promis
   }
 }
 
-/** Only a scheduler of this cluster can shake hands with its certificates. */
+/** Probes an address. Only this cluster's scheduler can complete a handshake with its certificates. */
 async function answerAt(
   address: string,
   { security }: ClusterDirectory,
@@ -139,13 +138,13 @@ async function answerAt(
     return "yes";
   } catch (error) {
     if (!isAcmeError(error)) throw error;
-    // One that is there but too busy to answer still holds its name.
+    // A scheduler that is alive but too busy to answer keeps its name.
     const isSilent = performance.now() - sinceMs >= timeoutMs && !hasEnded(contact);
     return isSilent ? "silence" : "no";
   }
 }
 
-/** Whether it was a process of this machine that is no more: then it was this one that was busy. */
+/** Whether the scheduler ran on this machine and has exited. A timeout then only means that we were stalled. */
 function hasEnded({ host, pid }: Contact): boolean {
   return host === hostname() && pid !== null && !processExists(pid);
 }

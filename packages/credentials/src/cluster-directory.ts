@@ -1,5 +1,5 @@
-// The directory of one cluster: its credentials and its contact file, for its owner alone. Makes
-// and opens such directories; whether a scheduler runs is asked elsewhere.
+// Creates and opens cluster directories. Each holds a cluster's credentials and contact file, and is
+// accessible only to its owner.
 
 import { randomBytes } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";
@@ -33,13 +33,13 @@ export interface ClusterDirectory {
   readonly name: string;
   /** Absolute path. */
   readonly folder: string;
-  /** For connections and listeners of every role. */
+  /** The TLS credentials of the scheduler, workers and clients. */
   readonly security: Certificates;
-  /** For HTTP; 256 random bits as text. */
+  /** The HTTP access token: 256 random bits as text. */
   readonly token: string;
-  /** Where each thing lies, for programs that want paths. */
+  /** The paths of the directory's files. */
   readonly files: ClusterFiles;
-  /** What its scheduler tells about itself; null while there is none. @throws ContactFileError */
+  /** Reads the scheduler's contact file, or returns null if there is none. @throws ContactFileError */
   contact(): Contact | null;
 }
 
@@ -48,17 +48,17 @@ export type ClusterFiles = { readonly [K in keyof typeof fileNames]: string };
 
 export interface CreateOptions {
   readonly certificates?: Certificates | undefined;
-  /** Of certificates made here; default: since an hour ago, for a year. */
+  /** Validity of the generated certificates; default: from an hour ago until a year from now. */
   readonly validity?: Validity | undefined;
-  /** Default: a random one. */
+  /** The HTTP access token; default: random. */
   readonly token?: string | undefined;
 }
 
 /**
- * Makes the directory of a new cluster. Nobody sees it before it is complete.
+ * Atomically creates the directory of a new cluster.
  *
- * @param nameOrFolder - a name below the user's clusters, or a path
- * @throws ClusterNameError if there is one already, or the name makes no sense
+ * @param nameOrFolder - a cluster name, or the path of its directory
+ * @throws ClusterNameError if the directory exists or the name is invalid
  * @example
  * ```ts
  * const { security, token } = createClusterDirectory("analysis");
@@ -83,7 +83,7 @@ export function createClusterDirectory(
   return openClusterDirectory(folder);
 }
 
-/** Puts other certificates in place of old ones, new ones if none are given; the token stays. */
+/** Replaces a directory's certificates with the given or newly generated ones, and keeps its token. */
 export function renewClusterDirectory(
   folder: string,
   certificates?: Certificates | undefined,
@@ -99,11 +99,11 @@ export function renewClusterDirectory(
 }
 
 /**
- * Opens the directory of a cluster and checks that nobody else can have used it.
+ * Opens a cluster's directory, and checks that other users have no access to it.
  *
- * @param nameOrFolder - a name below the user's clusters, or a path
- * @throws ClusterNotFoundError, LooseCredentialsError with the command that mends it,
- *   CredentialsError if the certificates are not valid now, ClusterNameError
+ * @param nameOrFolder - a cluster name, or the path of its directory
+ * @throws ClusterNotFoundError, ClusterNameError, LooseCredentialsError with a command that fixes the
+ *   permissions, CredentialsError if the certificates are not currently valid
  * @example
  * ```ts
  * const { security, contact } = openClusterDirectory("analysis");
@@ -116,13 +116,13 @@ export function openClusterDirectory(nameOrFolder: string): ClusterDirectory {
   return directory;
 }
 
-/** The same, whatever its certificates say. */
+/** Like `openClusterDirectory`, but does not validate the certificates. */
 export function readClusterDirectory(folder: string): ClusterDirectory {
   checkPrivateFolder(folder);
   const files = filesIn(folder);
   const { ca, cert, key, token, contact } = files;
   return {
-    // Whoever prints it wants to know which one it is, not its private key.
+    // Keep the private key out of printed output.
     [Symbol.for("nodejs.util.inspect.custom")]: () => `ClusterDirectory <${folder}>`,
     name: nameOf(folder),
     folder,
@@ -149,7 +149,7 @@ function readContact(path: string): Contact | null {
   }
 }
 
-/** A complete directory beside the place where it belongs. */
+/** Writes a complete directory under a temporary name next to `folder`, and returns its path. */
 function writeFresh(folder: string, options: CreateOptions): string {
   const { validity = validityFrom(Date.now()), token = newToken() } = options;
   const certificates = options.certificates ?? makeCertificates(nameOf(folder), validity);

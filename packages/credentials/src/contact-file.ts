@@ -1,5 +1,5 @@
-// The file through which workers and clients find a scheduler: dask's scheduler file, with our
-// additions. Connects to nobody; who may use what is in it is decided by those who read it.
+// Reads and writes the contact file through which workers and clients find a scheduler. It is Dask's
+// scheduler file with additional fields.
 
 import { randomUUID } from "node:crypto";
 import { closeSync, linkSync, openSync, readFileSync, renameSync, type Stats } from "node:fs";
@@ -9,52 +9,52 @@ import { cleanUpSync, statOpened } from "@acme/runtime/files";
 import { ContactFileError, LooseCredentialsError } from "./errors.js";
 import { writePrivateFile } from "./private-files.js";
 
-/** What a scheduler tells about itself. */
+/** The information that a scheduler writes to its contact file. */
 export interface ContactSource {
   readonly id: string;
   readonly address: string;
   readonly addresses: readonly string[];
   readonly httpPort: number | null;
-  /** Address that its HTTP server listens on; default: the loopback of its machine. */
+  /** The host on which the HTTP server listens; default: loopback. */
   readonly httpHost?: string | null | undefined;
-  /** Of the package that runs it; default: that of this one. */
+  /** The scheduler's acme version; default: the version of this package. */
   readonly version?: string | undefined;
-  /** The process that ends it when it gets a signal; default: this one. */
+  /** The process to signal in order to stop the scheduler; default: this process. */
   readonly pid?: number | undefined;
-  /** The machine it runs on; default: this one. */
+  /** The scheduler's host name; default: this machine. */
   readonly host?: string | undefined;
-  /** Name of the batch job it runs in. */
+  /** Id of the batch job in which the scheduler runs. */
   readonly jobId?: string | null | undefined;
-  /** How often the batch system has started that job again. */
+  /** How many times the batch system has restarted that job. */
   readonly restarts?: number | undefined;
-  /** The cluster directory that has its credentials. */
+  /** The cluster directory that holds the credentials. */
   readonly folder?: string | undefined;
 }
 
-/** What a contact file tells. */
+/** The parsed contents of a contact file. */
 export interface Contact {
   readonly id: string;
   readonly address: string;
   readonly addresses: readonly string[];
   readonly pid: number | null;
   readonly host: string | null;
-  /** Name of the batch job it runs in. */
+  /** Id of the batch job in which the scheduler runs. */
   readonly jobId: string | null;
-  /** How often that job had been started again when this was written. */
+  /** How many times that job had been restarted when the file was written. */
   readonly restarts: number;
-  /** Port of its HTTP server. */
+  /** Port of the scheduler's HTTP server. */
   readonly httpPort: number | null;
-  /** Address that it listens on; null: not told, so the loopback of its machine. */
+  /** The host on which the HTTP server listens. Null means loopback on the scheduler's machine. */
   readonly httpHost: string | null;
-  /** The cluster directory that has its credentials. */
+  /** The cluster directory that holds the credentials. */
   readonly folder: string | null;
 }
 
 /**
- * Writes a contact file; a reader never sees half of it.
+ * Writes a contact file atomically.
  *
- * @param path - of the file; its folder must exist
- * @param options - `exclusive`: there must be none yet
+ * @param path - the file's path, whose folder must exist
+ * @param options - `exclusive`: fail if the file already exists
  * @throws ContactFileError
  */
 export function writeContactFile(
@@ -62,7 +62,7 @@ export function writeContactFile(
   source: ContactSource,
   { exclusive = false }: { exclusive?: boolean | undefined } = {},
 ): void {
-  // Where others may write too they must not know the name: they could have put a link there.
+  // Use an unpredictable name, so that other users of a shared folder cannot plant a symlink there.
   const temporary = `${path}.${randomUUID()}.tmp`;
   try {
     writePrivateFile(temporary, `${JSON.stringify(contactOf(source), null, 2)}\n`);
@@ -104,10 +104,10 @@ function contactOf(source: ContactSource): object {
 }
 
 /**
- * Reads a contact file, also one that dask's scheduler wrote.
+ * Reads a contact file written by acme's or Dask's scheduler.
  *
- * @throws ContactFileError; LooseCredentialsError if it names an unencrypted scheduler and others can
- *   have written it
+ * @throws ContactFileError; LooseCredentialsError if it names an unencrypted scheduler and another user
+ *   could have written it
  * @example
  * ```ts
  * const { address } = readContactFile("scheduler.json");
@@ -135,8 +135,9 @@ export function readContactFile(path: string): Contact {
 }
 
 /**
- * Who gives a worker its scheduler gives it code to run. With TLS that takes the credentials of the
- * user; without, this file is all there is. Groups may write it, since dask's scheduler leaves it so.
+ * Rejects a contact file that another user could have written. A scheduler can run any code on a worker,
+ * and without TLS this file is the only reason to trust it. Group write access is allowed, because Dask's
+ * scheduler creates the file that way.
  */
 function checkWriter(path: string, { uid, mode }: Stats, address: string): void {
   const own = process.getuid?.() ?? uid;
@@ -150,7 +151,7 @@ function checkWriter(path: string, { uid, mode }: Stats, address: string): void 
   );
 }
 
-/** The text of a contact file. @throws Error in words, or a SyntaxError */
+/** Parses the text of a contact file. @throws SyntaxError, or an Error if it has no address */
 export function parseContact(text: string): Contact {
   const found = JSON.parse(text) as Record<string, unknown> | null;
   const { address, addresses, id, pid, host, services, cluster, jobId, restarts } = found ?? {};
@@ -170,14 +171,14 @@ export function parseContact(text: string): Contact {
   };
 }
 
-/** Removes the contact file, unless another scheduler has put its own in its place. */
+/** Removes a contact file, unless another scheduler has replaced it. */
 export function removeContactFile(path: string, { id }: Pick<ContactSource, "id">): void {
   try {
     if (readContactFile(path).id === id) cleanUpSync(path);
   } catch {
-    // Gone already, or no contact file any more: nothing here is ours.
+    // The file is missing or is no longer a contact file, so there is nothing to remove.
   }
 }
 
-/** Whoever answers there is believed. */
+/** Whether an address uses a transport without encryption or authentication. */
 export const isPlain = (address: string): boolean => /^(tcp|ws|inproc):\/\//.test(address);

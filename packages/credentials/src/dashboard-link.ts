@@ -1,5 +1,5 @@
-// The link that opens the dashboard of a scheduler, and the way there for those who sit at another
-// machine. Opens nothing, and must not know what the dashboard shows.
+// Builds the URL of a scheduler's dashboard, and the SSH tunnel command for opening it from another
+// machine.
 
 import { hostname, userInfo } from "node:os";
 import { isLoopback, isWildcard, parseAddress, urlHost } from "@acme/comm";
@@ -7,32 +7,28 @@ import { commandText } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import type { Contact } from "./contact-file.js";
 
-/** The dashboard of a scheduler, for people. */
+/** A dashboard's URL and the machine on which that URL works. */
 export interface Dashboard {
-  /** Opens it in a browser of {@link machine}; the token is part of it, so it is nothing for logs. */
+  /** The URL for a browser on {@link machine}. It contains the token, so keep it out of logs. */
   readonly link: string;
   readonly machine: string;
 }
 
 /** Where an HTTP server listens. */
 interface HttpPlace {
-  /** In digits; null: loopback. */
+  /** An IP address, or null for loopback. */
   readonly host: string | null;
   readonly port: number;
 }
 
-/** @param token - left out where the link is for others to read too */
+/** @param token - omit it if other users may see the link */
 export function dashboardLink({ host, port }: HttpPlace, token?: string): string {
   const shown = host === null || isWildcard(host) ? "127.0.0.1" : host;
   const query = token === undefined ? "" : `?token=${encodeURIComponent(token)}`;
   return `http://${urlHost(shown)}:${port}/status${query}`;
 }
 
-/**
- * The dashboard of the scheduler that a contact file tells of.
- *
- * @returns null: it has none
- */
+/** Returns the dashboard of the scheduler in a contact file, or null if it has none. */
 export function dashboardOf(contact: Contact, token: string): Dashboard | null {
   const { httpPort: port, host: machine } = contact;
   if (port === null) return null;
@@ -43,10 +39,10 @@ export function dashboardOf(contact: Contact, token: string): Dashboard | null {
 }
 
 /**
- * Where a machine finds the scheduler's HTTP server; null: not from there. At any other address the same
- * port may be another user's, who must not get the token.
+ * Returns the host at which a machine can reach the scheduler's HTTP server, or null if it cannot. Do not
+ * try other hosts: the same port there may belong to another user, who must not receive the token.
  *
- * @param machine - its host name
+ * @param machine - the host name of the connecting machine
  */
 export function httpHostFrom(machine: string, contact: Contact): string | null {
   const { host, httpHost, address } = contact;
@@ -57,10 +53,11 @@ export function httpHostFrom(machine: string, contact: Contact): string | null {
 }
 
 /**
- * The command that brings a dashboard to another machine, where the same link then opens it.
+ * Returns an SSH command that forwards the dashboard's port, so that the same link works on another
+ * machine.
  *
- * @param machine - where the link opens; default: this one
- * @param through - a machine on the way there
+ * @param machine - the machine on which the link works; default: this one
+ * @param through - a jump host
  */
 export function tunnelTo(link: string, machine: string = hostname(), through?: string): string {
   const { hostname: host, port } = new URL(link);
@@ -69,9 +66,9 @@ export function tunnelTo(link: string, machine: string = hostname(), through?: s
 }
 
 /**
- * What to do before a link opens, in few words; null: nothing, since the browser is on its machine.
+ * Returns a short hint on how to tunnel to the dashboard, or null if the browser is on the same machine.
  *
- * @param environment - of the process that people look at
+ * @param environment - the environment of the user's process, used to detect an SSH session
  */
 export function wayToDashboard(
   { link, machine }: Dashboard,
@@ -86,10 +83,11 @@ export function wayToDashboard(
 }
 
 /**
- * What a program that goes on says of its dashboard.
+ * Returns the lines that a long-running program prints about its dashboard.
  *
- * @param cluster - its name or address
- * @param isSeen - what is said goes to a terminal; files may be read by others, who must not get the token
+ * @param cluster - the cluster's name or address
+ * @param isSeen - whether the output is a terminal. If not, the token is omitted, since others may read the
+ *   file.
  */
 export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: boolean): string[] {
   const { link } = dashboard;
@@ -100,6 +98,6 @@ export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: bo
 }
 
 function login(machine: string): string {
-  // A container may run under a number that has no name.
+  // A container may run under a user id that has no name.
   return orElse(() => `${userInfo().username}@${machine}`, machine);
 }

@@ -1,12 +1,12 @@
-// What a Python client or worker of dask needs to know of a cluster, as environment variables that
-// dask's configuration reads. Keys stay in their files, which are named by path; the token, which
-// opens nothing but the status page, is in the link that dask's clients show to people.
+// The environment variables that connect a Python Dask client or worker to a cluster. Keys are passed only
+// as file paths. The token, which gives access only to the dashboard, is part of the link that Dask's
+// clients show.
 import { statSync } from "node:fs";
 import { loadConfig } from "@acme/config";
 
 const comm = "DASK_DISTRIBUTED__COMM__";
 
-/** Where the PEM texts of a cluster lie. */
+/** The paths of a cluster's PEM files. */
 export interface CertificateFiles {
   readonly ca: string;
   readonly cert: string;
@@ -14,9 +14,8 @@ export interface CertificateFiles {
 }
 
 /**
- * The variables for a scheduler's address.
+ * Returns the variables with which Dask connects to the scheduler at `address`.
  *
- * @param address - of the scheduler
  * @param files - undefined if connections are not encrypted
  */
 export function daskEnvironment(
@@ -31,20 +30,20 @@ export function daskEnvironment(
       variables.set(`${comm}TLS__${role}__KEY`, files.key);
     }
   }
-  // Also when not, since the shell may hold the variables of another cluster.
+  // Set this even if it is false, since the shell may still have the variables of another cluster.
   variables.set(`${comm}REQUIRE_ENCRYPTION`, files === undefined ? "False" : "True");
   return variables;
 }
 
-/** Where dask's clients have the link to a scheduler's page from; their own is without a token. */
+/** The variable that sets the dashboard link of Dask's clients. Their default link has no token. */
 const linkVariable = "DASK_DISTRIBUTED__DASHBOARD__LINK";
 const plainLink = "{scheme}://{host}:{port}/status";
 
 /**
- * The variable for the link that dask's clients and notebooks show: it opens the status page.
+ * Returns the name and value of the variable that makes Dask's clients show a working dashboard link.
  *
- * @param page - where it is, such as `"{host}:{port}"`, which dask replaces by those of the scheduler
- *   that it is connected to; null: there is none for this machine, so the token is told to nobody
+ * @param page - the dashboard's host and port, or `"{host}:{port}"` for Dask to fill in. Null if this
+ *   machine cannot reach the dashboard, in which case the token is omitted.
  */
 export function daskDashboardLink(page: string | null, token: string): [string, string] {
   if (page === null) return [linkVariable, plainLink];
@@ -52,7 +51,7 @@ export function daskDashboardLink(page: string | null, token: string): [string, 
   const query = `token=${encodeURIComponent(token)}`;
   const chosen = loadConfig().getString("distributed.dashboard.link", null);
   const [before, hadToken] = withoutToken(chosen ?? plainLink);
-  // What this command has set for another cluster is no choice of the user's.
+  // Keep a link that the user has configured, but replace one that we set earlier for another cluster.
   const isOurs = before === plainLink || (hadToken && /^http:\/\/[^/]*\/status$/.test(before));
   const link = isOurs ? own : before;
   return [linkVariable, `${link}${link.includes("?") ? "&" : "?"}${query}`];
@@ -65,14 +64,13 @@ function withoutToken(link: string): [string, boolean] {
   return [rest, rest !== link];
 }
 
-// What a Python worker may import from the folder in which it is started: `python -m` looks there
-// first, so that a `struct.py` which others have left in a common folder would run as this user.
 
 const writableForAll = 0o002;
 
 /**
- * Variables for Python processes that are started in a folder: none where it is this user's own, so
- * that modules beside a program are found.
+ * Returns variables that stop Python from importing modules from a folder that other users control. `python
+ * -m` searches the working folder first, so a `struct.py` planted there would run as this user. Returns no
+ * variables for the user's own folder, so that modules next to a program are still found.
  *
  * @param folder - default: the working folder
  * @example

@@ -1,5 +1,4 @@
-// What can be wrong with the credentials of a cluster; `code` is what programs look at, the message
-// tells people what to do.
+// The errors of this package. Programs should check `code`; the message tells users what to do.
 
 import { AcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
@@ -15,7 +14,7 @@ export class ClusterNotFoundError extends AcmeError {
   }
 }
 
-/** Others could read or change the credentials, so they are not used. */
+/** Thrown when other users could read or change the credentials. */
 export class LooseCredentialsError extends AcmeError {
   readonly code = "CREDENTIALS_LOOSE";
   readonly path: string;
@@ -37,12 +36,12 @@ export class CredentialsError extends AcmeError {
   }
 }
 
-/** The name of a cluster makes no sense, or belongs to a scheduler that runs. */
+/** Thrown when a cluster name is invalid or already in use. */
 export class ClusterNameError extends AcmeError {
   readonly code = "CLUSTER_NAME";
 }
 
-/** A contact file is missing, or is none, or cannot be written. */
+/** Thrown when a contact file is missing, is malformed or cannot be written. */
 export class ContactFileError extends AcmeError {
   readonly code = "CONTACT_FILE";
   readonly path: string;
@@ -53,7 +52,7 @@ export class ContactFileError extends AcmeError {
   }
 }
 
-/** A scheduler that speaks TLS, and nothing to show it. */
+/** Thrown when a scheduler requires TLS and no credentials for it were found. */
 export class NoCredentialsError extends AcmeError {
   readonly code = "NO_CREDENTIALS";
   readonly address: string;

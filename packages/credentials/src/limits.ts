@@ -1,5 +1,4 @@
-// Every bound of this package by name.
-// How long connections and handshakes may take belongs to the package that makes them.
+// The limits of this package. Connection and handshake timeouts are in @acme/comm.
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;
@@ -7,18 +6,18 @@ const dayMs = 24 * hourMs;
 export const credentialLimits = Object.freeze({
   /** How long certificates are valid. */
   validityMs: 365 * dayMs,
-  /** They are valid since that long before they were made: clocks of two machines differ. */
+  /** How far certificates are backdated, to allow for clock skew between machines. */
   backdateMs: hourMs,
-  /** A scheduler that starts makes new certificates when less than this is left. */
+  /** A starting scheduler renews certificates that expire within this time. */
   renewBeforeMs: 7 * dayMs,
-  /** Of the token for HTTP. */
+  /** Size of the HTTP access token. */
   tokenBytes: 32,
-  /** No file of a cluster directory is longer. */
+  /** Maximum size of a file in a cluster directory. */
   fileBytes: 64 * 1024,
-  /** Longest name of a cluster. */
+  /** Maximum length of a cluster name. */
   nameLength: 64,
-  /** Clusters that are named when another one is not found. */
+  /** How many existing clusters are listed in the error for an unknown one. */
   namesShown: 8,
-  /** For a scheduler to show whether it still holds the name of a cluster. */
+  /** Timeout for checking whether the scheduler that holds a cluster's name is still alive. */
   holderTimeoutMs: 1_000,
 });

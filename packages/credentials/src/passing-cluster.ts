@@ -1,5 +1,5 @@
-// Directories of clusters that nobody named: they go with their process, and what a killed process
-// left is swept by the next one.
+// Temporary directories for unnamed clusters. Each is removed with its process, or by a later process if
+// its own was killed.
 
 import { cleanUpSync } from "@acme/runtime/files";
 import {
@@ -12,19 +12,18 @@ import { nameForProcess, removeLeftovers } from "./process-space.js";
 
 const kinds = ["local", "scheduler", "jobqueue", "mpi"] as const;
 
-/** A cluster directory for as long as this process lives. */
+/** A cluster directory that lasts only as long as its process. */
 export interface PassingCluster extends ClusterDirectory {
-  /** Safe to call again. */
+  /** Removes the directory. Safe to call twice. */
   remove(): void;
 }
 
 /**
- * Makes a cluster directory that is called after this process, and begins to remove those of
- * processes that are gone.
+ * Creates a cluster directory named after this process, and starts removing those of dead processes.
  *
- * @param kind - first word of its name
- * @param options - `pid`: of another process that it goes with
- * @throws CredentialsError if it cannot be written
+ * @param kind - the prefix of the directory's name
+ * @param options - `pid`: the process that owns the directory; default: this one
+ * @throws CredentialsError if the directory cannot be written
  */
 export function createPassingCluster(
   kind: (typeof kinds)[number],
@@ -35,7 +34,7 @@ export function createPassingCluster(
   return { ...directory, remove: () => removePassingCluster(directory) };
 }
 
-/** Best effort: the next process that starts tries again. Safe to call again. */
+/** Removes the directory, ignoring file system errors, since the next process retries. Safe to call twice. */
 export function removePassingCluster({ folder }: Pick<ClusterDirectory, "folder">): void {
   try {
     cleanUpSync(folder);

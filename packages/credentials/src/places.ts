@@ -1,5 +1,4 @@
-// Where the directories of clusters lie and how they may be called. Looks at no file: whether there
-// is such a directory, and whose, is found out by those who open it.
+// The locations and naming rules of cluster directories.
 
 import { basename, join, resolve } from "node:path";
 import { homeFolder } from "@acme/config";
@@ -36,7 +35,7 @@ export function checkClusterName(name: string): void {
   );
 }
 
-/** The directory that a name or a path (anything with a slash) stands for. */
+/** Returns the directory for a cluster name or a path. Any string with a slash is a path. */
 export function folderOf(nameOrFolder: string): string {
   if (nameOrFolder.includes("/")) return resolve(nameOrFolder);
   checkClusterName(nameOrFolder);
@@ -45,10 +44,8 @@ export function folderOf(nameOrFolder: string): string {
 
 export const nameOf = (folder: string): string => basename(folder);
 
-// Which clusters this user has, by the names of their directories. Opens none of them, so that it can
-// also be asked when one cannot be opened.
 
-/** Names of the user's clusters, whether their schedulers run or not. */
+/** Lists the names of the user's clusters, running or not. Works even if a directory cannot be opened. */
 export function listClusters(): string[] {
   const entries = orElse(() => entriesIn(clustersFolder()), []);
   return entries

@@ -1,5 +1,5 @@
-// Files that only their owner may read: written so, and refused when they are looser, as ssh does
-// with its keys. What is in them is others' business.
+// Writes files that only their owner can read, and refuses to read files with looser permissions, as SSH
+// does with its keys.
 
 import {
   accessSync,
@@ -27,11 +27,11 @@ const forOthers = 0o077;
 const sticky = 0o1000;
 const writableForOthers = 0o022;
 
-/** Windows has no user ids, and reports mode 666 for all that is writable, whoever may use it. */
+/** Whether any of the mode bits is set. Always false on Windows, which reports 666 for every writable file. */
 const allows = ({ mode }: Stats, bits: number): boolean =>
   process.getuid !== undefined && (mode & bits) !== 0;
 
-/** Makes a folder for its owner alone, and those above it. @throws LooseCredentialsError */
+/** Creates a folder, and any missing parents, with access only for its owner. @throws LooseCredentialsError */
 export function makePrivateFolder(path: string): void {
   const above = dirname(path);
   makeFolder(above);
@@ -39,7 +39,7 @@ export function makePrivateFolder(path: string): void {
   makeFolder(path);
 }
 
-/** Who may rename in it could exchange one cluster of the user for another. */
+/** Checks that other users cannot rename entries in the clusters folder, and so swap one cluster for another. */
 function checkClustersFolder(path: string): void {
   if (path !== clustersFolder()) return;
   const found = statSync(path);
@@ -48,7 +48,7 @@ function checkClustersFolder(path: string): void {
   if (isOpen) throw loose(path, found, "go-w");
 }
 
-/** Writes a file that must not exist yet, for its owner alone. */
+/** Creates a file that only its owner can access. Fails if the file exists. */
 export function writePrivateFile(path: string, text: string): void {
   writeFileSync(path, text, { flag: "wx", mode: 0o600 });
 }
@@ -70,7 +70,7 @@ export function checkPrivateFolder(path: string): void {
   checkClustersFolder(dirname(path));
 }
 
-/** What to do for users whose home cannot hold any directory; else nothing. */
+/** Returns advice to append to an error if the user has no writable home folder, and otherwise "". */
 export function withoutHome(): string {
   if (process.env.ACME_HOME) return "";
   try {
@@ -81,7 +81,7 @@ export function withoutHome(): string {
   }
 }
 
-/** The name may be a slip of the pen. */
+/** Lists the existing clusters for an error message, in case the name was mistyped. */
 function others(): string {
   const names = listClusters();
   if (names.length === 0) return withoutHome();

@@ -1,6 +1,6 @@
-// Names that tell which process something belongs to, so that what a killed process left behind
-// can be told from what a living one uses. A folder on a network disk is seen by many machines, so
-// a name also says whose process numbers it goes by.
+// Names folders after the process that owns them, so that the folders of killed processes can be recognized
+// and removed. A name also identifies the host and PID namespace, since many machines may share the file
+// system.
 
 import { createHash, randomUUID } from "node:crypto";
 import {
@@ -19,25 +19,25 @@ import { UsageError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
 import { cleanUpSync } from "@acme/runtime/files";
 
-/** Who may write in a folder can have put anything there. */
+/** The group and world write bits. The contents of a folder that has them cannot be trusted. */
 const writableForOthers = 0o022;
 
 /**
- * A name for a folder of this process that nothing else has.
+ * Returns a unique folder name that identifies a process.
  *
- * @param kind - its first word
- * @param pid - of another process of this machine that it belongs to
+ * @param kind - the name's prefix
+ * @param pid - the owning process on this machine; default: this one
  */
 export function nameForProcess(kind: string, pid: number = process.pid): string {
   return `${kind}-${processSpace()}-${pid}-${randomUUID().slice(0, 8)}`;
 }
 
 /**
- * Makes a folder, and those above it, unless it is there. Node's own recursive way tries for ever where
- * the system says of a folder that is there that it is not, as automounters do.
+ * Creates a folder and its parents if they are missing. Node's recursive `mkdir` is not used, because it
+ * loops forever if the system reports ENOENT for an existing folder, as automounters do.
  *
- * @param mode - who may use it; default: its owner alone
- * @throws what the file system said
+ * @param mode - default: access only for the owner
+ * @throws file system errors
  */
 export function makeFolder(path: string, mode = 0o700): void {
   if (!existsSync(dirname(path))) makeFolder(dirname(path), mode);
@@ -49,11 +49,11 @@ export function makeFolder(path: string, mode = 0o700): void {
 }
 
 /**
- * Removes the folders that processes of this user have left when they were killed. Best effort: what
- * stays is for the next process that starts.
+ * Removes the folders left by this user's killed processes. Ignores failures, since the next process
+ * retries.
  *
- * @param base - must exist; others may write there as well
- * @param kinds - first words of the names
+ * @param base - an existing folder, which other users may also write to
+ * @param kinds - the name prefixes to look for
  */
 export async function removeLeftovers(base: string, kinds: readonly string[]): Promise<void> {
   for (const name of leftovers(base, kinds)) {
@@ -71,8 +71,7 @@ async function removeOwn(path: string): Promise<void> {
   try {
     const { uid, mode } = await folder.stat();
     if (uid !== (process.getuid?.() ?? uid) || (mode & writableForOthers) !== 0) return;
-    // By its number, since others may put something else in its place meanwhile: a link to what this
-    // user would like to keep.
+    // Use the file descriptor, because another user could swap the path for a symlink to this user's data.
     const held = `/proc/self/fd/${folder.fd}`;
     const inside = existsSync(held) ? held : path;
     for (const name of await readdir(inside)) {
@@ -84,7 +83,7 @@ async function removeOwn(path: string): Promise<void> {
   await rmdir(path);
 }
 
-/** Names that belong to processes that are gone. */
+/** Lists the folders whose processes no longer exist. */
 function leftovers(base: string, kinds: readonly string[]): string[] {
   const pattern = new RegExp(`^(?:${kinds.join("|")})-${processSpace()}-(\\d+)-[0-9a-f]{8}$`);
   return readdirSync(base).filter((name) => {
@@ -93,18 +92,18 @@ function leftovers(base: string, kinds: readonly string[]): string[] {
   });
 }
 
-/** The same for processes that can see each other by number. */
+/** Returns a hash that is equal for all processes on the same host and in the same PID namespace. */
 function processSpace(): string {
   let namespace = "";
   try {
     namespace = readlinkSync("/proc/self/ns/pid");
   } catch {
-    // No Linux: the host name must do.
+    // Outside Linux, use only the host name.
   }
   return createHash("sha1").update(`${hostname()} ${namespace}`).digest("hex").slice(0, 8);
 }
 
-/** Writes the file that `--pid-file` names, which goes with this process. @throws UsageError */
+/** Writes the `--pid-file`, and removes it when this process exits. @throws UsageError */
 export function writePidFile(path: string | undefined, pid: number): void {
   if (path === undefined) return;
   try {
