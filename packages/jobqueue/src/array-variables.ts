@@ -1,5 +1,5 @@
-// The environment variables with which batch systems describe an element of a job array. Our worker jobs
-// are such elements, and a user's program must not take their index for the number of its own case.
+// Hides the job-array variables of batch systems from user code. Our worker jobs are array elements, and a
+// user's program must not mistake their index for the number of its own input.
 import type { BatchSystem } from "./drivers/driver.js";
 import type { ResolvedJob } from "./options/job-options.js";
 
@@ -17,17 +17,17 @@ const bySystem: Readonly<Record<BatchSystem, readonly string[]>> = {
   sge: ["SGE_TASK_ID", "SGE_TASK_FIRST", "SGE_TASK_LAST", "SGE_TASK_STEPSIZE"],
   lsf: ["LSB_JOBINDEX", "LSB_JOBINDEX_END", "LSB_JOBINDEX_STEP", "LSB_REMOTEINDEX"],
   oar: ["OAR_ARRAY_ID", "OAR_ARRAYID", "OAR_ARRAY_INDEX", "OAR_ARRAYINDEX"],
-  // These set no index, so one that is there belongs to the user.
+  // These systems set no array index, so any such variable comes from the user.
   htcondor: [],
   spark: [],
   local: [],
 };
 
 /**
- * Shell words to put before a program of a job, so that it runs without the variables of the job's array.
- * The script itself keeps them, for the worker's name, the prologue and the epilogue.
+ * Returns a command prefix that runs a program without the job's array variables. The job script itself
+ * keeps them, for the worker's name, the prologue and the epilogue.
  *
- * @param program - path of the program that follows
+ * @param program - path of the program that follows the prefix
  */
 export function withoutArrayVariables(
   system: BatchSystem,
@@ -36,7 +36,7 @@ export function withoutArrayVariables(
 ): string[] {
   const names = bySystem[system].filter((name) => !(name in env));
   if (names.length === 0) return [];
-  // `env` would take such a path for an assignment, so another program has to start it.
+  // `env` would parse a path with "=" as an assignment, so start it through a no-op `nice`.
   const starter = program.includes("=") ? ["nice", "-n", "0"] : [];
   return ["/usr/bin/env", ...names.map((name) => `-u ${name}`), ...starter];
 }

@@ -1,5 +1,4 @@
-// Attaches to a cluster of jobs whatever its batch system is.
-// Must not know what each class does with it.
+// Attaches to a detached job-queue cluster, choosing the class that matches its batch system.
 import { openClusterDirectory } from "@acme/credentials";
 import {
   HTCondorCluster,

@@ -1,5 +1,5 @@
-// The parts of a cluster that another process has left: its scheduler is found again, and its jobs
-// are those that the queue knows by its tag, or that have workers. Submits nothing.
+// Rebuilds the parts of a cluster that another process has detached. It reconnects to the scheduler, and
+// adopts the active jobs that were saved or that have the cluster's tag.
 import { type ClusterDirectory, openClusterDirectory } from "@acme/credentials";
 import type { Adopted, ClusterParts } from "./cluster-parts.js";
 import { slotName } from "./core/index.js";
@@ -22,7 +22,7 @@ import { localDriver, siteDriver } from "./shell/local-driver.js";
 import { QueuePoll } from "./shell/queue-poll.js";
 import { Watchdog } from "./shell/watchdog.js";
 
-/** @throws DetachError, SchedulerJobError, SchedulerAwayError, and what is wrong with credentials */
+/** @throws DetachError, SchedulerJobError, SchedulerAwayError; the errors of `openClusterDirectory` */
 export async function attachParts(
   system: BatchSystem,
   contact: ClusterContact | string,
@@ -68,14 +68,14 @@ async function partsOf(
     const rest = { job, script, tag, watchdog, scheduler, ownLogs, options, adopted };
     return { ...base, directory: place, ...rest };
   } catch (error) {
-    // What is there stays as it was left.
+    // Leave the jobs and the scheduler running.
     watchdog.dismiss();
     await scheduler?.release();
     throw error;
   }
 }
 
-/** Null: it was left by a version whose schedulers end with their jobs. */
+/** Returns the parts for submitting the next scheduler job. Null if an older version detached the cluster. */
 function nextOf(
   { nextScheduler, options }: SavedCluster,
   rest: Omit<SchedulerJobParts, "script" | "job" | "startMs" | "onWaiting">,
@@ -85,7 +85,7 @@ function nextOf(
   return { ...rest, ...nextScheduler, startMs, onWaiting: () => {} };
 }
 
-/** What lives of the cluster's jobs, but for the scheduler's. */
+/** Finds the cluster's active jobs, except for the scheduler's job. */
 async function jobsOf(
   { contact, refs, scheduler, wantedJobs }: SavedCluster,
   driver: BatchDriver,

@@ -1,5 +1,4 @@
-// The clusters that users start, one class for each batch system; all that is special about a system
-// is in its driver. Must not know how jobs are started or watched.
+// The public cluster classes, one per batch system. Everything specific to a system is in its driver.
 import type { JobQueueOptions } from "./cluster-options.js";
 import { JobQueueCluster } from "./job-queue-cluster.js";
 import type { ClusterContact } from "./scheduler/detached-file.js";

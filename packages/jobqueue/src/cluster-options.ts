@@ -1,5 +1,4 @@
-// The options of a cluster of jobs beside those of its jobs.
-// Must not know how they are used.
+// The options of a job-queue cluster, `scale()` and `adapt()`, and their conversion to numbers of jobs.
 import type { Security } from "@acme/comm";
 import { parseBytes } from "@acme/config";
 import { isAcmeError } from "@acme/protocol";
@@ -9,10 +8,10 @@ import { JobClusterError } from "./errors.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import type { SchedulerOption } from "./scheduler/scheduler-option.js";
 
-/** Options that are not for the jobs. */
+/** The options that apply to the cluster rather than to its jobs. */
 type ClusterOnly = Exclude<keyof JobQueueOptions, keyof JobOptions>;
 
-/** Their names, each once. */
+/** The names of those options, for use at run time. */
 export const clusterOnly = {
   nWorkers: true,
   host: true,
@@ -48,9 +47,9 @@ export interface JobQueueOptions extends JobOptions {
   startTimeoutMs?: number | undefined;
   /** Milliseconds that retiring workers have to finish tasks and hand over results; default 600,000. */
   drainTimeoutMs?: number | undefined;
-  /** @internal Other clusters of the same map may fill the user's quota of jobs, so a full one is waited out. */
+  /** @internal Whether to wait if the user's job quota is full, since the map's other clusters may be using it. */
   sharesQuota?: boolean | undefined;
-  /** @internal Shared by the clusters of a map: whether the time or the dependency of its first jobs has come. */
+  /** @internal Shared by a map's clusters: whether the begin time or dependency of its first jobs has been met. */
   delayedStart?: { hasCome: boolean } | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
@@ -115,7 +114,7 @@ function boundsFor(options: AdaptOptions, job: ResolvedJob) {
   const { minimum, minimumJobs, minimumCores, minimumMemory } = options;
   const least = { workers: minimum, jobs: minimumJobs, cores: minimumCores, memory: minimumMemory };
   const { maximumJobs, maximumCores, maximumMemory } = options;
-  // To have no bound is the default; some programs say so.
+  // An explicit Infinity means the same as the default.
   const maximum = options.maximum === Number.POSITIVE_INFINITY ? undefined : options.maximum;
   const most = { workers: maximum, jobs: maximumJobs, cores: maximumCores, memory: maximumMemory };
   const shares = sharesOf(most, job);
@@ -161,7 +160,7 @@ export function jobsFor(target: number | ScaleTarget, job: ResolvedJob): number 
   throw new JobClusterError("specify a number of workers, jobs or cores, or an amount of memory");
 }
 
-/** Each wish in jobs, not rounded. @throws JobClusterError */
+/** Converts each given amount to a fractional number of jobs. @throws JobClusterError */
 function sharesOf(wish: ScaleTarget, job: ResolvedJob): number[] {
   const { workers, jobs, cores, memory } = wish;
   return [
@@ -194,7 +193,7 @@ function bytesOf(memory: string | number): number {
   }
 }
 
-/** A name that was mistyped must not pass for a wish for nothing. */
+/** Rejects unknown options, so that a misspelt name is not silently ignored. */
 function refuseUnknown(options: object, known: readonly string[]): void {
   const unknown = unknownOption(options, known);
   if (unknown !== undefined) throw new JobClusterError(`${unknown.name}: ${unknown.why}`);

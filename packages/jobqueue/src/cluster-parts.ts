@@ -1,5 +1,4 @@
-// All that has to be there before a cluster of jobs can be, whether it was started or attached to.
-// Must not know how it came about.
+// The parts from which a job-queue cluster is constructed, whether it was started or attached to.
 import type { JobKeeper } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";
@@ -14,24 +13,24 @@ import type { StartGate } from "./start-gate.js";
 
 export interface ClusterPlace {
   readonly name: string;
-  /** Null: its scheduler's address is all that is known. */
+  /** The cluster directory. Null if only the scheduler's address is known. */
   readonly folder: string | null;
-  /** Safe to call again; leaves a directory alone that is somebody else's. */
+  /** Removes the directory if this cluster owns it. Safe to call twice. */
   remove(): void;
 }
 
-/** Jobs that were there before this process. */
+/** Jobs taken over from an earlier process. */
 export interface Adopted {
   readonly wantedJobs: number;
   readonly refs: readonly JobRef[];
 }
 
-/** What only the clusters of a detached run have. */
+/** Additional parts for the clusters of a detached run. */
 export interface KeptParts extends Takeover {
   readonly keeper: JobKeeper;
-  /** Of the job that waits for the end of the keeper's. */
+  /** The script of the standby job, which waits for the coordinator's job to end. */
   readonly standbyScript: string;
-  /** Records jobs for the processes that follow. */
+  /** Records submitted jobs, so that later processes can find them. */
   submitted(refs: readonly JobRef[], submission: Submission): void;
   cancelling(refs: readonly JobRef[]): void;
 }
@@ -42,14 +41,14 @@ export interface ClusterParts {
   readonly script: string;
   /** Undefined unless the script has a begin time or a dependency. */
   readonly startGate?: StartGate | undefined;
-  /** Marks its jobs. */
+  /** The tag that identifies this cluster's jobs in the queue. */
   readonly tag: string;
   readonly commands: CommandRunner;
   readonly watchdog: JobWatch;
   readonly scheduler: HeldScheduler;
   readonly directory: ClusterPlace;
   readonly security: Security | undefined;
-  /** Folder of logs that goes with the cluster; null: the user's own, or none. */
+  /** A log folder to remove with the cluster. Null if the user chose the folder, or there is none. */
   readonly ownLogs: string | null;
   readonly options: JobQueueOptions;
   readonly adopted: Adopted | null;

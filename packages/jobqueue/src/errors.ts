@@ -1,5 +1,5 @@
-// What can go wrong between us and a batch system. Each error carries what the user needs to see:
-// the command, what it printed, the script.
+// The errors of this package. They carry the details that a user needs, such as the command, its output and
+// the job script.
 
 import { AcmeError } from "@acme/protocol";
 import type { Spelling } from "@acme/runtime/text";
@@ -36,19 +36,19 @@ export class BatchOutputError extends AcmeError {
 
 export interface CommandFailure {
   readonly argv: readonly string[];
-  /** Null: it did not end by itself, or was not there. */
+  /** Null if the command was killed or could not be started. */
   readonly exitCode: number | null;
   readonly stderr: string;
-  /** Another try may work: the batch system was busy, not the request wrong. */
+  /** Whether a retry may succeed, because the batch system was only busy. */
   readonly transient: boolean;
-  /** There is no such command on this machine. */
+  /** Whether the command is not installed on this machine. */
   readonly isMissing: boolean;
-  /** It, or the controller behind it, did not answer in time. */
+  /** Whether the command, or its request to the controller, timed out. */
   readonly timedOut?: boolean;
   readonly why: string;
 }
 
-/** What works where there is no batch system. */
+/** Returns advice on running without a batch system. */
 export const withoutBatchSystem = (spell: Spelling): string =>
   `to start workers on this machine instead: ${spell(
     "const client = await localClusterSetup()",
@@ -56,7 +56,7 @@ export const withoutBatchSystem = (spell: Spelling): string =>
     "local_cluster_setup(), or local=True for one map",
   )}`;
 
-/** SLURM's commands are often installed where there is no SLURM. */
+/** Whether a failure shows that there is no batch system. SLURM's commands are often installed without one. */
 export const hasNoSystem = ({
   isMissing,
   stderr,

@@ -1,5 +1,5 @@
-// Public API of this package: clusters whose workers are jobs of a batch system. Nothing else is
-// reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
+// The public API of this package: clusters whose workers are batch jobs. Importing it also registers the
+// providers through which maps detect batch systems automatically.
 import { registerClusterProvider } from "@acme/client";
 import { allocationProvider } from "./allocation/allocation-provider.js";
 import { continueCluster, isRecorded, type KeptSystem } from "./detached/kept-cluster.js";
@@ -74,7 +74,7 @@ for (const provider of [...batchProviders, slurmProvider]) {
     isAvailable: (wish) => isRecorded(wish) || provider.isAvailable(wish),
     start(wish) {
       if (isRecorded(wish)) return continueCluster(system, wish);
-      // Checked now, and not when the first call has been killed.
+      // Validate `maxWalltime` now, rather than when a call first hits the time limit.
       readWalltime(
         { name: "maxWalltime", value: wish.maxWalltime ?? null },
         drivers[system].timeForm,
@@ -84,7 +84,7 @@ for (const provider of [...batchProviders, slurmProvider]) {
     detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },
   });
 }
-// Asked before SLURM, which would submit jobs.
+// Later providers are tried first. This one must precede SLURM's, which would submit new jobs.
 registerClusterProvider(allocationProvider);
-// Asked first: who hands a program to Spark wants it to compute there.
+// Spark is tried first of all, since a program submitted to Spark should compute there.
 registerClusterProvider(sparkProvider);

@@ -1,5 +1,5 @@
-// A cluster whose workers are jobs of a batch system: what users hold in their hands. How many jobs
-// there are, and what becomes of each, is decided in the core.
+// The public base class of clusters whose workers are batch jobs. It delegates all decisions about jobs to
+// the core, through `Reconciler`.
 
 import { EventEmitter } from "node:events";
 import type { BatchJobs } from "@acme/client";
@@ -60,7 +60,7 @@ export interface LogsOptions {
   readonly tailBytes?: number | undefined;
 }
 
-/** When all is well, lost workers show earlier in other ways. */
+/** Derives all poll intervals from one. Steady polls can be rare, since the scheduler notices lost workers first. */
 const pollsEach = (pollMs: number) => ({
   pollWaitingMs: pollMs,
   pollSteadyMs: 10 * pollMs,
@@ -69,7 +69,7 @@ const pollsEach = (pollMs: number) => ({
 
 /** Base class of the clusters whose workers run as batch jobs. */
 export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> implements Cluster {
-  /** @internal For a map that has started it. */
+  /** @internal The interface through which a map manages the jobs of a cluster that it has started. */
   readonly batchJobs: BatchJobs | undefined;
   readonly #parts: ClusterParts;
   readonly #feed: WorkerFeed;
@@ -77,14 +77,14 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   readonly #reconciler: Reconciler;
   readonly #readers = new Set<EventQueue>();
   #adaptive: Adaptive | undefined;
-  /** What concerns the size takes effect in the order of the calls. */
+  /** Chains `scale()` and `adapt()` calls, so that they take effect in order. */
   #resized: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
   /** Keeps the process alive, whatever the jobs and the scheduler do. */
   readonly #awake = setInterval(() => {}, shellLimits.awakeMs);
   #hasFailed = false;
   readonly #failedLines = new Set<string>();
-  /** What clients are told when it is over. */
+  /** The reason that clients receive when the cluster closes. */
   #whyClosed = "the cluster of jobs was closed";
   #isOver = false;
 
@@ -143,7 +143,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return this.#parts.job.python !== null;
   }
 
-  /** @internal For who wants to send it to a task, or to return it. */
+  /** @internal The advice shown when a user tries to send the cluster to a task or return it from one. */
   get [Symbol.for("acme.advice")]() {
     return "await Client.connect() inside of the function connects to the cluster that runs it";
   }
@@ -349,13 +349,13 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return this.close();
   }
 
-  /** @internal What closing takes; once. */
+  /** @internal Implements `close()`. Called only once. */
   protected async end(drain: boolean): Promise<void> {
     this.#awake.ref();
     const { directory, ownLogs, kept } = this.#parts;
     kept?.keeper.exitIfDisplaced();
     if (kept?.keeper.coordinates === false) {
-      // Its jobs stay for the coordinator.
+      // This process only submits jobs, so leave them running for the coordinator.
       this.#reconciler.stop();
       await this.#feed.close();
       this.#endEvents();
@@ -365,7 +365,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const drainMs = this.#reconciler.state.limits.drainMs + closeExtraMs;
     const late = new AbortController();
     new Timer(() => late.abort(), drain ? drainMs : closeMs).unref();
-    // Workers that have just come have something to finish too.
+    // Refresh the list of workers, so that newly connected ones are drained too.
     if (drain) await this.#reconciler.weigh(0);
     const stopsWorkers = this.#parts.scheduler.place !== "elsewhere";
     const gone = this.#reconciler.ask({ type: "close", drain, stopsWorkers }, late.signal);
@@ -374,21 +374,21 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       () => false,
     );
     if (drain) await isGone;
-    // It takes its workers along, so that their jobs end by themselves.
+    // Closing the scheduler also stops its workers, so their jobs exit without being cancelled.
     const closed = await this.#closeScheduler();
     if ((await isGone) && closed) this.#endWatch();
     else this.#leaveToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();
     await this.#tellFailedPrologue();
-    // Those of a detached run go when it ends, since another coordinator may follow.
+    // A detached run keeps its directory until the run ends, since another coordinator may follow.
     if (kept === undefined) directory.remove();
     this.#endEvents();
     // On NFS the folder stays if this process runs in one of the jobs; `removeOldLogs` deletes it later.
     if (ownLogs !== null && !this.#hasFailed) cleanUpSync(ownLogs);
   }
 
-  /** As any warning does, this keeps the logs. */
+  /** Warns once about each failed prologue line. Like any warning, this causes the logs to be kept. */
   async #tellFailedPrologue(): Promise<void> {
     const { directory, job } = this.#parts;
     if (job.prologue.length === 0) return;
@@ -414,7 +414,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     }
   }
 
-  /** Jobs of a submission that seemed to fail may still come: they have somebody who waits for them. */
+  /** Dismisses the watchdog, unless it must still cancel late jobs from an unanswered submission. */
   #endWatch(): void {
     if (view.mayHaveStrays(this.#reconciler.state, Date.now())) this.#watchdog.takeOver();
     else this.#watchdog.dismiss();

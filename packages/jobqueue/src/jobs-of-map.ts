@@ -1,5 +1,5 @@
-// A cluster of jobs as the map sees it that has started it: gives back idle jobs, and tells whether the job
-// of a lost worker was killed for memory or at its time limit.
+// The interface between a map and the job-queue cluster that it started. It releases idle jobs, and reports
+// whether a lost worker's job was killed for exceeding its memory or time limit.
 import type { BatchJobs, JobEnd } from "@acme/client";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { AdaptOptions } from "./cluster-options.js";
@@ -12,15 +12,16 @@ import { readTail } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
 import type { Reconciler } from "./shell/reconciler.js";
 
-/** SLURM calls a job that `OverMemoryKill` has ended FAILED; like LSF and PBS, it names the cause in the output. */
+/** Matches memory kills in the job output of SLURM, LSF and PBS. SLURM reports `OverMemoryKill` only as FAILED. */
 const endedForMemory = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
 const endedFromOutside: readonly JobReport["outcome"][] = ["preempted", "node-failed", "cancelled"];
 
 /**
- * With cgroups the kernel kills one process and the job goes on. SLURM reports that when the job ends, however
- * much later and for whatever reason, so the report counts only if nothing else explains the end.
+ * Returns the limit that ended a job, if any. With cgroups, the OOM killer ends one process and the job
+ * continues. SLURM still reports that kill whenever and however the job ends, so it counts only if nothing
+ * else explains the end.
  *
- * @param hasLostCall - a call in this job was killed earlier, which accounts for such a report
+ * @param hasLostCall - whether a call in this job was killed earlier, which would explain an OOM report
  */
 export function limitReached(
   { outcome, isExpired }: Pick<JobReport, "outcome" | "isExpired">,
@@ -34,8 +35,8 @@ export function limitReached(
 }
 
 /**
- * However short the tasks seem, each may have a job. Jobs that nothing is left for soon leave the queue, and
- * one stays for calls that are tried again.
+ * Adaptive scaling for a map. Each task may get a job, however short it seems. Unneeded pending jobs are
+ * cancelled quickly, and one job is kept for retries.
  */
 const whileTasksAreLeft: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
 
@@ -90,7 +91,7 @@ export class JobsOfMap implements BatchJobs {
     const asked = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
     this.#bounds = { maximum: Math.max(asked, 1), ...this.#bounds, ...bounds };
     const { maximum: workers = 0 } = this.#bounds;
-    // A job that fills a node is the least that there can be.
+    // The maximum must allow at least one whole job, which may have a whole node's workers.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     this.#reconciler.serveMap();
     try {
@@ -147,7 +148,7 @@ export class JobsOfMap implements BatchJobs {
     }
   }
 
-  /** Undefined if the job ends for another reason, or does not end soon. */
+  /** Returns the limit that ended a worker's job. Undefined if it ends for another reason, or does not end soon. */
   async endOf(worker: string): Promise<JobEnd | undefined> {
     const ended = this.#ends.get(this.#jobOfWorker.get(worker) ?? "")?.promise;
     const late = new Promise<undefined>((resolve) => {
@@ -160,7 +161,8 @@ export class JobsOfMap implements BatchJobs {
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
     const end = { outcome: report.outcome, ...(report.isTimedOut && { isExpired: true as const }) };
     const limit = limitReached(end, output, this.#afterKill.has(report.name ?? ""));
-    // Of several workers nobody knows which took too much; each has a limit of its own that tells.
+    // With several workers per job, the culprit is unknown here. Their individual memory limits identify
+    // it.
     if (limit === "memory" && job.processes === 1) return { limit };
     if (limit !== "time" || startMs === null) return undefined;
     const endedMs = endMs ?? report.sinceMs;

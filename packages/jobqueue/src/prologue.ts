@@ -1,18 +1,18 @@
-// Notices lines of a job's prologue that fail. The job goes on, since many such lines are harmless; it
-// notes them in a file, because PBS and LSF deliver the job's own output only when it has ended.
+// Detects failing lines in a job's prologue. The job continues, since many such failures are harmless. It
+// records them in a separate file, because PBS and LSF deliver a job's output only after it has ended.
 import { dirname, join } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { shellQuote } from "@acme/runtime/text";
 
-/** Where the jobs of a cluster note failures: position, exit code, and `trap` if bash saw it. */
+/** Returns the path of the failures file. Each line has a line index, an exit code, and `trap` if bash caught it. */
 export const prologueNotes = (cluster: string): string =>
   join(clustersFolder(), "..", "logs", cluster, "prologue-failures");
 
-/** The same lines, with what notes their failures in the file `notes`. */
+/** Wraps a prologue in shell code that records its failures in the file `notes`. */
 export function watchedPrologue(prologue: readonly string[], notes: string): string[] {
   if (prologue.length === 0) return [];
   const write = `mkdir -p ${shellQuote(dirname(notes))} && echo "$*" >>${shellQuote(notes)}`;
-  // What fails inside of functions and sourced files is their own business.
+  // Ignore failures inside functions and sourced files.
   const place = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
   const onError = `acme_code=$?; [ ${place} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
   return [
@@ -23,7 +23,7 @@ export function watchedPrologue(prologue: readonly string[], notes: string): str
   ];
 }
 
-/** The trap misses `a && b`, and other shells have none: where it is safe, a check follows each line. */
+/** Adds a check after each line if that is safe, since the ERR trap misses `a && b` and is set only in bash. */
 function checkedLines(prologue: readonly string[]): string[] {
   const lines = prologue.flatMap((entry) => entry.split("\n"));
   if (!lines.every(standsAlone)) return lines;
@@ -39,10 +39,10 @@ function standsAlone(line: string): boolean {
   return isBalanced && !continues.test(bare) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);
 }
 
-/** For these, exit code 1 is the answer "no". */
+/** Commands whose exit code 1 means "no" rather than failure. */
 const question = /^\s*(?:!|[ef]?grep|test|\[\[?|let|which|type|command -v)\s|^\s*\(\(/;
 
-/** One sentence for each line that has failed. @param notes - text of the file */
+/** Returns a message for each failed line. @param notes - the contents of the failures file */
 export function prologueFailures(prologue: readonly string[], notes: string): string[] {
   const lines = checkedLines(prologue);
   const failures = notes.split("\n").flatMap((note) => {

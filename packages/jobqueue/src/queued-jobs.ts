@@ -1,5 +1,5 @@
-// The jobs of all clusters of this user that are in a queue, found by what marks them there, whoever
-// started them. Knows nothing of clusters that run in this process.
+// Lists and cancels the queued jobs of all the user's clusters. Jobs are found by their tags, regardless of
+// which process submitted them.
 
 import { expectKind } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";
@@ -31,7 +31,7 @@ export interface QueuedJobs {
   readonly startMs: number | null;
 }
 
-/** Systems that keep a comment with a job, which is how jobs are told from those of others. */
+/** The batch systems that store a comment with each job, which is where our tag goes. */
 const marked = ["slurm", "htcondor", "oar"] as const satisfies readonly BatchSystem[];
 
 const tagPattern = /^acme(-coordinator)?:(.+)$/;
@@ -50,7 +50,7 @@ export async function queuedJobs(): Promise<QueuedJobs[] | null> {
   const commands = new Commands();
   const asked = await Promise.allSettled(marked.map((system) => askSystem(system, commands)));
   const there = asked.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
-  // Of one that does not answer only its users need to hear.
+  // Report a failing batch system only if no other has jobs, since the user may not use it at all.
   const failed = asked.find((one) => one.status === "rejected");
   if (there.length === 0 && failed !== undefined) throw failed.reason;
   const isNone = asked.every((one) => one.status === "fulfilled" && one.value === null);
@@ -75,9 +75,9 @@ const scriptQueries: Readonly<Partial<Record<BatchSystem, (ref: JobRef) => strin
 };
 
 /**
- * @internal Asks the batch system for the script of these jobs, and finds the `ACME_HOME` that it names.
+ * @internal Fetches the script of these jobs from the batch system, and returns the `ACME_HOME` in it, or
+ * null.
  *
- * @returns null if it names none
  * @throws CommandError
  */
 export async function homeOfJobs({ system, refs }: QueuedJobs): Promise<string | null> {
@@ -85,13 +85,13 @@ export async function homeOfJobs({ system, refs }: QueuedJobs): Promise<string |
   return argv === undefined ? null : homeInScript(await new Commands().run({ argv }));
 }
 
-/** The path may be quoted more than once, by us and by the batch system. */
+/** Extracts `ACME_HOME` from a job script. The path may be quoted both by us and by the batch system. */
 export const homeInScript = (script: string): string | null =>
   /--cluster [\\'"]*(\/.*?)\/clusters\/[\w.-]+[\\'"\s]/.exec(script)?.[1] ?? null;
 
 async function askSystem(system: BatchSystem, commands: Commands): Promise<QueuedJobs[] | null> {
   const driver = drivers[system];
-  // SLURM would name the jobs of all users as JSON.
+  // Prefer the text poll, because SLURM's JSON output may list all users' jobs.
   const { poll, parsePoll } = driver.fallback ?? driver;
   try {
     return groupJobs(system, parsePoll(await commands.run(poll([])), Date.now()));
@@ -101,7 +101,7 @@ async function askSystem(system: BatchSystem, commands: Commands): Promise<Queue
   }
 }
 
-/** Elements of one array that are alike, in one line. */
+/** Groups the elements of an array that have the same status. */
 export function groupJobs(system: BatchSystem, statuses: readonly JobStatus[]): QueuedJobs[] {
   const ours = statuses.filter(
     ({ state, comment }) => state !== "ended" && tagPattern.test(comment),

@@ -1,5 +1,5 @@
-// On which of this machine's addresses the scheduler listens: one that nodes can reach. Asks the
-// batch system where they are; starts nothing.
+// Chooses an address of this machine for the scheduler that the compute nodes can reach. If necessary, asks
+// the batch system for the nodes' addresses.
 import { networkInterfaces } from "node:os";
 import { interfaceAddress, outwardAddress } from "@acme/comm";
 import type { BatchDriver } from "./drivers/driver.js";
@@ -10,7 +10,7 @@ export interface PlaceOptions {
   readonly host?: string | undefined;
   /** Network interface, such as `"ib0"`. */
   readonly schedulerInterface?: string | undefined;
-  /** That of the workers, which counts if this machine has it too. */
+  /** The workers' interface, which is used if this machine has it too. */
   readonly interface?: string | undefined;
 }
 
@@ -26,12 +26,12 @@ export async function schedulerHost(
   return outwardAddress(await nodeAddresses(driver, commands));
 }
 
-/** Those of a few nodes: they share a network. */
+/** A few node addresses are enough, since the nodes share a network. */
 const nodesAsked = 3;
 
 async function nodeAddresses(driver: BatchDriver, commands: CommandRunner): Promise<string[]> {
   if (driver.nodeAddresses === undefined) return [];
-  // Whether the batch system is there shows at the first submission, with a better message.
+  // Ignore errors. The first submission reports a missing batch system with a better message.
   const printed = await commands.run(driver.nodeAddresses).catch(() => "");
   const lines = printed.split("\n").map((line) => line.trim());
   return [...new Set(lines.filter((line) => line !== ""))].slice(0, nodesAsked);

@@ -1,5 +1,5 @@
-// The start that clusters of all batch systems share: the parts, the cluster, its first jobs; or
-// those that are there already. What fails on the way leaves nothing behind.
+// Starts or attaches to a cluster on any batch system, and submits its first jobs. A failed start cleans up
+// after itself.
 import { warnInTask } from "@acme/cluster";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
@@ -16,7 +16,7 @@ export async function startCluster<C extends JobQueueCluster>(
 ): Promise<C> {
   checkClusterOptions(options);
   warnInTask(`a cluster of ${system.toUpperCase()} jobs`);
-  // Not before they are needed: programs import this package for other reasons too.
+  // Load this on demand, since many programs import this package without starting a cluster.
   const { startParts } = await import("./start-parts.js");
   const parts = await startParts(system, options);
   const cluster = make(parts);

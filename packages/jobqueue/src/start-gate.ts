@@ -1,6 +1,5 @@
-// Remembers whether the start that the user has delayed, with `--begin` or `--dependency`, has come. Later
-// jobs are then submitted without these conditions. All clusters of a map share that fact, and so do all
-// processes of a detached run.
+// Tracks whether a user's `--begin` or `--dependency` condition has been met. Later jobs are then submitted
+// without it. This state is shared by all clusters of a map, and by all processes of a detached run.
 import { orElse } from "@acme/runtime/values";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { JobReport } from "./core/index.js";
@@ -38,7 +37,7 @@ export class StartGate {
     if (this.isOpen) return;
     this.#start.hasCome = true;
     const folder = this.#folder;
-    // On a full disk, the next process finds out again from the jobs in the queue.
+    // Ignore errors such as a full disk. The next process can also infer the start from the queue.
     if (folder !== undefined) orElse(() => recordStart(folder), undefined);
   }
 }

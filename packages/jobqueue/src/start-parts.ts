@@ -1,5 +1,5 @@
-// Brings up what a cluster of jobs is made of: options, a directory with credentials, a watchdog, a
-// scheduler that nodes can reach, the script. Submits no workers.
+// Creates the parts of a job-queue cluster: the resolved options, the cluster directory, a watchdog, a
+// scheduler that the nodes can reach, and the job script. The workers are submitted later.
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -80,7 +80,7 @@ export async function startParts(
     watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
     const where = { tag, ...directory, address: null, launcher: keeper?.launcher };
-    // Some options make no sense to a system alone: that shows before there is a scheduler.
+    // Build the scripts first, so that options which the driver rejects fail before a scheduler is started.
     const { scriptWith, ...scripts } = scriptsOf(driver, run ? keptJob(job) : job, where, options);
     const poll = new QueuePoll(driver, commands);
     const queue = { driver, poll, job, startGate: scripts.startGate };
@@ -90,7 +90,7 @@ export async function startParts(
       : inProcess(making, keeper));
     return { ...making, ...scripts, job, ownLogs, scheduler, adopted: null, kept };
   } catch (error) {
-    // What was submitted so far is cancelled.
+    // Have the watchdog cancel any jobs that were already submitted.
     watchdog?.takeOver();
     if (run === undefined) directory.remove();
     throw error;
@@ -106,7 +106,7 @@ interface Making extends Pick<ClusterParts, "driver" | "security" | "tag" | "opt
 async function inProcess(making: Making, keeper: JobKeeper | undefined): Promise<HeldScheduler> {
   const { options, driver, commands, directory } = making;
   if (keeper?.coordinates === false) return noScheduler();
-  // A configured host is that of the login node.
+  // Inside a job, ignore the configured host, which refers to the login node.
   const place = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
   return schedulerInProcess(await schedulerHost(place, driver, commands), options, directory);
 }
@@ -153,12 +153,12 @@ async function partsElsewhere(
 }
 
 interface ScriptPlace {
-  /** Of the cluster. */
+  /** The cluster's name. */
   readonly name: string;
   readonly tag: string;
   readonly folder: string | null;
   readonly address: string | null;
-  /** Starts the worker, and may coordinate a detached run beside it. */
+  /** A detached run's launcher command, which starts the worker and possibly a coordinator. */
   readonly launcher?: readonly string[] | undefined;
 }
 
@@ -207,7 +207,7 @@ export function jobOf(system: BatchSystem, options: JobQueueOptions, name: strin
     homeDir: homeFolder(),
     env: process.env,
   });
-  // The batch system does not make it, and would let the jobs fail.
+  // Create the log folder. The batch system does not, and jobs would fail without it.
   const logs = job.logDirectory;
   const isKnown = logs === defaultLogs || (logs !== null && !logs.includes("$"));
   if (isKnown) parseOption("logDirectory", () => makeFolder(logs));

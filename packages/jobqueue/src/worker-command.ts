@@ -1,5 +1,5 @@
-// The line of a job script that becomes the workers: absolute paths, because neither node nor the
-// command is on a node's PATH, and no secrets, because command lines are read by everybody.
+// Builds the job script commands that start the workers. They use absolute paths, since Node and acme may
+// not be on a compute node's PATH. They contain no secrets, since any user can read command lines.
 import { join } from "node:path";
 import { daskEnvironment, pythonFolderEnvironment } from "@acme/credentials";
 import { pythonWorkerPrefix } from "@acme/protocol";
@@ -10,14 +10,14 @@ import { quoteOpen } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
 interface WorkerPlace {
-  /** Absolute path of the file that runs workers. */
+  /** Absolute path of the worker's entry script. */
   readonly entry: string;
-  /** The directory of their cluster; null: an address is all that there is. */
+  /** The cluster directory. Null if only the scheduler's address is known. */
   readonly clusterFolder: string | null;
   readonly address: string | null;
-  /** What the job's slot is called, as shell text. */
+  /** A shell expression that expands to the job's name. */
   readonly slotExpression: string;
-  /** These paths, and that of node, have variables that the node's shell fills in. */
+  /** Whether these paths and `nodePath` contain variables for the node's shell to expand. */
   readonly isOpen?: boolean | undefined;
 }
 
@@ -44,7 +44,7 @@ export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
   ].join(" ");
 }
 
-/** What workers of both languages are told in the same words. */
+/** Returns the flags that acme's and Dask's workers have in common. */
 function commonFlags(job: ResolvedJob): string[] {
   const { localDirectory } = job;
   const resources = Object.entries(job.resources).map(([name, value]) => `${name}=${value}`);
@@ -54,10 +54,11 @@ function commonFlags(job: ResolvedJob): string[] {
   ];
 }
 
-// The line of a job script that becomes unmodified `dask worker`s beside ours: in the background, ended
-// with the job. Certificates go as paths on the shared file system, never as text.
 
-/** Undefined if the job has none. */
+/**
+ * Returns the command that runs unmodified Dask workers in the background until the job ends, or undefined
+ * if the job has none. Certificates are passed as paths on the shared file system, never as text.
+ */
 export function pythonCommand(
   job: ResolvedJob,
   place: Pick<WorkerPlace, "clusterFolder" | "address" | "slotExpression"> & {
@@ -70,7 +71,7 @@ export function pythonCommand(
   const file = (name: string): string => join(folder ?? "", `${name}.pem`);
   const files = { ca: file("ca"), cert: file("cert"), key: file("key") };
   const variables = folder === null ? new Map<string, string>() : daskEnvironment("", files);
-  // The contact file tells it.
+  // The address comes from the contact file instead.
   variables.delete("DASK_SCHEDULER_ADDRESS");
   const contact = folder === null ? null : shellQuote(join(folder, "scheduler.json"));
   const scheduler = contact === null ? shellQuote(address ?? "") : `--scheduler-file ${contact}`;
@@ -81,7 +82,7 @@ export function pythonCommand(
     ...withoutArrayVariables(place.system, job, python.executable),
     ...[shellQuote(python.executable), "-m distributed.cli.dask_worker", scheduler],
     ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
-    // It serves metrics without its dashboard too, to everybody who reaches it.
+    // Even without a dashboard, a Dask worker serves unauthenticated metrics, so bind them to loopback.
     ...[`--nthreads ${python.threadsPerWorker}`, "--no-dashboard --dashboard-address 127.0.0.1:0"],
     ...(job.interface === null ? [] : [`--interface ${shellQuote(job.interface)}`]),
     `--death-timeout ${Math.ceil(job.deathTimeoutMs / 1000)}`,
@@ -90,7 +91,7 @@ export function pythonCommand(
   return `${contact === null ? command : forEachScheduler(command, contact)} &`;
 }
 
-/** Workers of dask end with their scheduler; the one that follows it writes the contact file anew. */
+/** Reruns a command whenever a new scheduler rewrites the contact file, as Dask workers exit with their scheduler. */
 function forEachScheduler(command: string, contact: string): string {
   return [
     "while kill -0 $$ 2>/dev/null; do",

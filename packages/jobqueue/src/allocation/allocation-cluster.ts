@@ -1,5 +1,5 @@
-// A scheduler in this process, and a job step with workers on each node of an allocation. Starts a
-// node's workers again when they end, and reports when none are left. Submits no job.
+// A cluster inside an existing SLURM allocation: a scheduler in this process, and one job step with workers
+// on each node. Restarts a node's workers when they exit, and fails when no node is left.
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -25,9 +25,9 @@ import { stepCommand, stepLines } from "./step-command.js";
 export interface AllocationParts {
   readonly directory: PassingCluster;
   readonly scheduler: HeldScheduler;
-  /** The configured settings of workers; their sizes are those of each node. */
+  /** The configured worker settings. The sizes in them are overridden for each node. */
   readonly job: ResolvedJob;
-  /** Resolves with why the allocation has ended; undefined while it runs, or SLURM does not say. */
+  /** Returns why the allocation has ended, or undefined if it is still running or SLURM does not answer. */
   whyOver(): Promise<string | undefined>;
   warn(text: string): void;
 }
@@ -36,7 +36,7 @@ export class AllocationCluster implements ClusterHandle {
   readonly schedulerAddress: string;
   readonly security: Security;
   readonly dashboardLink: string | null;
-  /** Why no worker is left, and none will come. */
+  /** Why the cluster has failed permanently, if it has. */
   failure: string | undefined;
   readonly #failed = deferred<string>();
   readonly failed = this.#failed.promise;
@@ -74,13 +74,13 @@ export class AllocationCluster implements ClusterHandle {
     return this.#closing;
   }
 
-  /** @returns the folder with the output of the nodes, which now outlasts the cluster */
+  /** Keeps the nodes' logs after the cluster closes, and returns their folder. */
   keepLogs(): string {
     this.#keepsLogs = true;
     return this.#logs;
   }
 
-  /** Says once of each line of the prologue that it has failed on some node. */
+  /** Warns once about each prologue line that has failed on any node. */
   tellFailedPrologue(): void {
     const { directory, job } = this.#parts;
     let notes: string;
@@ -98,7 +98,7 @@ export class AllocationCluster implements ClusterHandle {
     }
   }
 
-  /** @returns why this node has no workers any more */
+  /** Runs a node's workers, restarting them when they exit. Returns the reason once it gives up. */
   async #keepRunning(workers: NodeWorkers, position: number): Promise<string> {
     const { restarts, restartPauseMs, steadyMs, stepSpacingMs } = allocationLimits;
     const { signal } = this.#closed;
@@ -114,7 +114,7 @@ export class AllocationCluster implements ClusterHandle {
       this.#steps.add(step);
       const how = await step.ended;
       this.#steps.delete(step);
-      // At the time limit, this process gets its own signal at about the same time.
+      // Pause first. If the time limit ended the step, this process is about to receive a signal too.
       await sleep(restartPauseMs, undefined, { signal });
       const over = await this.#parts.whyOver();
       if (over !== undefined) return over;
@@ -129,7 +129,7 @@ export class AllocationCluster implements ClusterHandle {
     }
   }
 
-  /** @returns the command that runs it */
+  /** Writes the script that starts a node's workers, and returns the command that runs it. */
   #writeScript(workers: NodeWorkers): string[] {
     const { directory, job: configured } = this.#parts;
     const { node, count, cpus, memoryBytes, gpus, resources } = workers;
@@ -140,19 +140,19 @@ export class AllocationCluster implements ClusterHandle {
       memoryBytes: memoryBytes && count * memoryBytes,
       gpus: count * gpus,
       resources: { ...configured.resources, ...resources },
-      // Several workers need nannies, and nothing else would restart one of them.
+      // Multiple workers require nannies, which are also the only way to restart a single worker.
       nanny: true,
       prologue: watchedPrologue(configured.prologue, prologueNotes(directory.name)),
     };
     const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
-    // With the id of the process, since the scheduler may still know the workers that were there before.
+    // Include the process id in the name, since the node's previous workers may still be registered.
     const slotExpression = `${node.name}-$$`;
     const place = { entry, clusterFolder: directory.folder, address: null, slotExpression };
     const context = { tag: directory.name, workerCommand: workerCommand(job, place) };
     const path = join(directory.folder, `${node.name}.sh`);
     const lines = [job.shebang, ...stepLines(workers), ...shellLines(job, context), ""];
     writeFileSync(path, lines.join("\n"), { mode: 0o600 });
-    // The home folder may be mounted without permission to execute.
+    // Call the interpreter explicitly, since the home folder may be mounted with `noexec`.
     return [...job.shebang.replace(/^#!/, "").trim().split(/\s+/), path];
   }
 

@@ -69,7 +69,7 @@ async function readAllocation(jobId: string, commands: Commands): Promise<Alloca
   }
 }
 
-/** Without the memory of a node, more calls might start there than it can hold. @throws CommandError */
+/** Fills in unknown node memory from `sinfo`, so that no node gets more calls than fit. @throws CommandError */
 async function withMemory(nodes: readonly AllocatedNode[], commands: Commands) {
   const names = nodes.filter(({ memoryBytes }) => memoryBytes === null).map(({ name }) => name);
   if (names.length === 0) return nodes;
@@ -81,11 +81,14 @@ async function withMemory(nodes: readonly AllocatedNode[], commands: Commands) {
 const overText = (jobId: string, state: string): string =>
   `the allocation ${jobId} has ended (${state}): continue in a new one`;
 
-/** All nodes ask at the same time when the allocation ends, and share one query. */
+/**
+ * Returns a function that checks whether the allocation has ended. Concurrent calls share one query, since
+ * the steps of all nodes end together.
+ */
 function whyOverOf(jobId: string, commands: Commands): () => Promise<string | undefined> {
   let asking: Promise<string | undefined> | undefined;
   const ask = async () => {
-    // A controller that does not answer says nothing about the allocation.
+    // If the controller does not answer, assume that the allocation is still running.
     const { state = "RUNNING" } = (await readAllocation(jobId, commands).catch(() => null)) ?? {};
     if (state !== "RUNNING" && state !== "SUSPENDED") return overText(jobId, state);
     asking = undefined;
@@ -102,7 +105,7 @@ async function startCluster(
   wish: ProvideOptions,
   whyOver: () => Promise<string | undefined>,
 ): Promise<AllocationCluster> {
-  // Not before they are needed: every program imports the providers.
+  // Load these on demand, because every program imports the providers.
   const { jobOf } = await import("../start-parts.js");
   const { schedulerInProcess } = await import("../scheduler/own-scheduler.js");
   const { AllocationCluster } = await import("./allocation-cluster.js");

@@ -1,20 +1,19 @@
-// Every bound of a cluster inside an allocation, by name.
-// Those of commands and logs are in shell/limits.ts.
+// The limits of a cluster inside an allocation. Limits for commands and logs are in shell/limits.ts.
 
 export const allocationLimits = Object.freeze({
-  /** Between the starts of two steps, each of which is a request to SLURM's controller. */
+  /** Delay between starting two job steps, since each is a request to SLURM's controller. */
   stepSpacingMs: 20,
-  /** For the first worker, unless `setupTimeout` is given. The nodes are there, but a prologue may be slow. */
+  /** The default `setupTimeout` for the first worker. The nodes are allocated, but a prologue may be slow. */
   firstWorkerMs: 600_000,
-  /** For the other workers after the first, so that a short map uses all nodes. */
+  /** How long to wait for the remaining workers, so that even a short map uses all nodes. */
   otherWorkersMs: 10_000,
-  /** The same for calls of different sizes, which are checked against the workers that are there. */
+  /** Replaces `otherWorkersMs` if calls differ in size, since they are checked against the connected workers. */
   allSizesMs: 120_000,
-  /** How often the workers of a node are started again in a row, and the pause before it. */
+  /** Maximum consecutive restarts of a node's workers, and the pause before each. */
   restarts: 3,
   restartPauseMs: 1_000,
-  /** Workers that have run this long begin a new row. */
+  /** The restart count is reset when workers have run this long. */
   steadyMs: 600_000,
-  /** For a step to end by itself when the cluster closes, and then for each signal to srun. */
+  /** On close, how long to wait for a step to exit before sending SIGTERM, and again before SIGKILL. */
   stepEndMs: 5_000,
 });

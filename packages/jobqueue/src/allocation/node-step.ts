@@ -1,5 +1,4 @@
-// One `srun` process, whose job step runs the workers of one node.
-// Must not know why it is started or ended.
+// Manages one `srun` process, whose job step runs the workers of one node.
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -9,7 +8,7 @@ import { allocationLimits } from "./limits.js";
 import { stepEnvironment } from "./step-command.js";
 
 export class NodeStep {
-  /** Resolves with how srun ended, in words. */
+  /** Resolves to a description of how srun exited. */
   readonly ended: Promise<string>;
   readonly #srun: ChildProcess;
 
@@ -18,7 +17,7 @@ export class NodeStep {
     const [file = "", ...args] = command.argv;
     const output = openSync(log, "a");
     try {
-      // In a session of its own, since Ctrl-C is for the map, which then ends its steps in order.
+      // Use a separate session, so that Ctrl-C reaches only the map, which then stops its steps cleanly.
       this.#srun = spawn(file, args, {
         env: stepEnvironment(command, process.env),
         stdio: ["pipe", output, output],
@@ -27,7 +26,7 @@ export class NodeStep {
     } finally {
       closeSync(output);
     }
-    // Nothing is written, and a pipe that breaks is reported as the end of srun.
+    // Ignore a broken pipe: nothing is written to it, and `ended` reports srun's exit.
     this.#srun.stdin?.on("error", () => {});
     this.ended = new Promise((resolve) => {
       this.#srun.on("error", (error) => resolve(error.message));
@@ -35,13 +34,16 @@ export class NodeStep {
     });
   }
 
-  /** The process may exit, which ends the step. */
+  /** Lets this process exit, which also ends the step. */
   unref(): void {
     this.#srun.unref();
     (this.#srun.stdin as Socket | null)?.unref();
   }
 
-  /** On SIGTERM srun has SLURM kill the step; it may then wait in vain for a node that is down. */
+  /**
+   * Ends the step by closing its input, and then with signals. SIGTERM makes srun cancel the step. SIGKILL
+   * is needed if srun then hangs waiting for a node that is down.
+   */
   async end(): Promise<void> {
     this.#srun.ref();
     this.#srun.stdin?.end();

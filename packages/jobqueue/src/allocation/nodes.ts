@@ -1,5 +1,5 @@
-// What a SLURM allocation has on each of its nodes, from the output of `scontrol --details show job`.
-// The environment alone would not do: it names neither the memory nor the GPUs of each node.
+// Parses the resources that a SLURM allocation has on each node from `scontrol --details show job`. The
+// environment variables are not enough, since they lack each node's memory and GPUs.
 import { groupBy } from "@acme/runtime/values";
 import { BatchOutputError } from "../errors.js";
 
@@ -9,20 +9,20 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 export interface AllocatedNode {
   readonly name: string;
   readonly jobId: string;
-  /** Its component of a heterogeneous job; null in other jobs. */
+  /** The node's component in a heterogeneous job. Null in other jobs. */
   readonly component: string | null;
   readonly cpus: number;
   /** Null where SLURM does not allocate memory. */
   readonly memoryBytes: number | null;
   readonly gpus: number;
-  /** Its other generic resources, as `--gres` takes them, such as `nic:1`. */
+  /** Generic resources other than GPUs, in `--gres` syntax, such as `nic:1`. */
   readonly otherGres?: readonly string[];
-  /** Host list of the nodes on which the allocation has other generic resources than here, if any. */
+  /** Host list of the allocation's nodes whose generic resources differ from this node's, if any. */
   readonly unlikeNodes?: string;
 }
 
 export interface Allocation {
-  /** SLURM's word, such as `RUNNING`. */
+  /** SLURM's job state, such as `RUNNING`. */
   readonly state: string;
   readonly nodes: readonly AllocatedNode[];
 }
@@ -63,9 +63,12 @@ function nodesOf(record: string): AllocatedNode[] {
   });
 }
 
-/** `CPU_IDs` lists hardware threads, also at sites that count a whole core as one CPU. */
+/**
+ * Caps CPU counts at `SLURM_JOB_CPUS_PER_NODE`. `CPU_IDs` lists hardware threads, even at sites that count
+ * a whole core as one CPU.
+ */
 function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedNode[] {
-  // Such as `8(x2),4`.
+  // The variable looks like `8(x2),4`.
   const counts = (env.SLURM_JOB_CPUS_PER_NODE ?? "").split(",").flatMap((part) => {
     const [, count, times = 1] = /^(\d+)(?:\(x(\d+)\))?$/.exec(part) ?? [];
     return count === undefined ? [] : new Array<number>(Number(times)).fill(Number(count));
@@ -75,9 +78,9 @@ function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedN
 }
 
 /**
- * For sites that do not allocate memory: each CPU has its share of the node's.
+ * Gives each node memory in proportion to its allocated CPUs, for sites that do not allocate memory.
  *
- * @param sizes - a line for each node, with its name, its memory in MiB and its CPUs
+ * @param sizes - one line per node, with its name, memory in MiB and number of CPUs
  */
 export function withNodeMemory(nodes: readonly AllocatedNode[], sizes: string): AllocatedNode[] {
   const rows = sizes.split("\n").map((line) => line.trim().split(/\s+/));
@@ -90,7 +93,7 @@ export function withNodeMemory(nodes: readonly AllocatedNode[], sizes: string): 
   });
 }
 
-/** Of a list such as `gpu:a100:2(IDX:0,2),nic:1,scratch(CNT:500)`. */
+/** Parses a GRES list such as `gpu:a100:2(IDX:0,2),nic:1,scratch(CNT:500)`. */
 function genericResources(list: string): Pick<AllocatedNode, "gpus" | "otherGres"> {
   const items = list
     .replace(/\(CNT:(\d+)\)/g, ":$1")
@@ -102,7 +105,7 @@ function genericResources(list: string): Pick<AllocatedNode, "gpus" | "otherGres
     if (name !== undefined) counts.set(name, (counts.get(name) ?? 0) + Number(count));
   }
   const gpus = counts.get("gpu") ?? 0;
-  // A whole node comes with its GPUs and with their shares, but a step may ask for only one of the two.
+  // A whole node includes both its GPUs and their `mps` or `shard` shares, but a step cannot request both.
   for (const name of gpus > 0 ? ["gpu", "mps", "shard"] : []) counts.delete(name);
   const otherGres = [...counts].flatMap(([name, count]) => (count > 0 ? `${name}:${count}` : []));
   return { gpus, ...(otherGres.length > 0 && { otherGres }) };

@@ -1,5 +1,4 @@
-// How many workers each node of an allocation gets, and how large they are.
-// Only decides: starts nothing, and asks SLURM nothing.
+// Computes the number and size of the workers on each node of an allocation.
 import { localResources, mapLimits, type ProvideOptions } from "@acme/client";
 import { counted, formatBytes } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
@@ -7,15 +6,15 @@ import { callMemoryOf } from "../sites/map-jobs.js";
 import { atMostText, mib, parseMemory } from "../sites/memory-request.js";
 import type { AllocatedNode } from "./nodes.js";
 
-/** The workers of one node. All amounts are those of one worker. */
+/** The workers of one node. All amounts are per worker. */
 export interface NodeWorkers {
   readonly node: AllocatedNode;
   readonly count: number;
   readonly cpus: number;
-  /** Null: no limit. */
+  /** Null if there is no limit. */
   readonly memoryBytes: number | null;
   readonly gpus: number;
-  /** Only of a worker that has the whole node, and runs calls of different sizes. */
+  /** Set only for a worker that has the whole node and runs calls of different sizes. */
   readonly resources?: Readonly<Record<string, number>>;
 }
 
@@ -31,8 +30,8 @@ type Wish = Pick<
 >;
 
 /**
- * One worker for each call that fits, as far as `workers` and the number of calls allow. Nodes that
- * get none are left out. For calls of different sizes, one worker has each node.
+ * Places one worker for each call that fits, up to `workers` and the number of calls. If calls differ in
+ * size, places one large worker per node instead. Nodes without workers are omitted.
  *
  * @throws AllocationError if a call fits on no node
  */
@@ -53,17 +52,17 @@ export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeW
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;
     if (count === 0) return [];
-    // The node's memory is there whether or not the calls have asked for it.
+    // Share out all of the node's memory, since it is allocated even if the calls need less.
     const share = node.memoryBytes && Math.floor(node.memoryBytes / count);
     return { node, count, ...size, memoryBytes: ownLimit || share };
   });
 }
 
 /**
- * Any fixed division of a node would leave room unused beside calls of some size.
+ * Places one worker per node. With calls of different sizes, any fixed division of a node would waste room.
  *
- * @param most - the largest amount of each kind, which need not be those of one call
- * @param total - calls that may run at once
+ * @param most - the maximum of each resource over all calls
+ * @param total - the number of calls that may run at once
  */
 function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number): NodeWorkers[] {
   const least = { cpus: 1, memoryBytes: 0, gpus: 0 };
@@ -73,7 +72,7 @@ function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number):
   }));
   const tooLarge = amounts.find((size) => nodes.every((node) => roomOn(node, size) === 0));
   if (tooLarge !== undefined) throw new AllocationError(tooLargeText(nodes, tooLarge));
-  // If not every node is used, those come first that the largest calls need.
+  // If only some nodes are used, prefer those that fit the largest calls.
   const fits = (node: AllocatedNode) => amounts.filter((size) => roomOn(node, size) > 0).length;
   const sorted = nodes.toSorted((a, b) => fits(b) - fits(a));
   const shares = dealOut(
@@ -90,11 +89,7 @@ function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number):
   });
 }
 
-/**
- * Where the memory that workers add to that of their calls leaves room for fewer calls at once.
- *
- * @returns undefined if it makes no difference
- */
+/** Returns a warning if the workers' memory overhead reduces the number of concurrent calls, or else undefined. */
 export function fewerWorkersWarning(
   nodes: readonly AllocatedNode[],
   wish: Wish,
@@ -126,7 +121,7 @@ function overheadLoss(nodes: readonly AllocatedNode[], wish: Wish) {
   };
   const workers = roomWith(needs.memoryBytes as number);
   const without = roomWith(call.memoryMib * mib);
-  // With this much, a call and its worker take what the call alone has asked for.
+  // Start from the size at which a call plus its worker uses exactly the memory that the call requested.
   let mostMib = call.memoryMib - mapLimits.workerBytes / mib;
   if (workers === without || mostMib <= 0) return undefined;
   while (roomWith((mostMib + 1) * mib + mapLimits.workerBytes) === without) mostMib += 1;
@@ -139,7 +134,7 @@ function roomOn({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number 
   return Math.floor(Math.min(cpus / size.cpus, byMemory, byGpus));
 }
 
-/** In turns, so that a few workers spread over the nodes and have more memory each. */
+/** Distributes workers round-robin, so that a few workers spread over the nodes and get more memory each. */
 function dealOut(total: number, room: readonly number[]): number[] {
   const counts = room.map(() => 0);
   let left = total;

@@ -1,5 +1,5 @@
-// The `srun` command that starts the workers of one node, and the script that it runs there.
-// Only text: starts nothing.
+// Builds the `srun` command that starts the workers of one node, and the beginning of the script that it
+// runs.
 import { shellQuote } from "@acme/runtime/text";
 import { enclosingArrayVariables } from "../array-variables.js";
 import type { Command } from "../drivers/driver.js";
@@ -21,21 +21,21 @@ export function stepCommand(
       // One task with everything that the allocation has on this node.
       ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
       `--gres=${gresOf(node)}`,
-      // SLURM 22.05 refuses that request if any node that is not excluded lacks these resources.
+      // SLURM 22.05 rejects `--gres` unless all nodes that lack these resources are excluded.
       ...(node.unlikeNodes === undefined ? [] : [`--exclude=${node.unlikeNodes}`]),
       // The steps that calls start with srun would otherwise wait for this one to end.
       "--overlap",
-      // `sbatch --export=NONE` would apply to this step too.
+      // Without `--export=ALL`, this step would inherit the job's `sbatch --export=NONE`.
       ...["--mpi=none", "--export=ALL"],
       ...script,
     ],
-    // Like a submission, it must not inherit the allocation's task counts and sizes as its options.
+    // As with a submission, srun must not inherit the allocation's task counts and sizes as options.
     submitsTo: "queue",
     unset: ["SRUN_*", "SLURM_HINT", "SLURM_CLUSTERS"],
   };
 }
 
-/** The environment of that command, given that of this process. */
+/** Derives the environment of a step's command from the environment of this process. */
 export const stepEnvironment = (command: Command, own: Environment): Environment => ({
   ...environmentOf(command, own),
   ...enclosingArrayVariables(own),
@@ -45,33 +45,38 @@ export const stepEnvironment = (command: Command, own: Environment): Environment
 });
 
 /**
- * `--whole` covers only CPUs. Without a request of its own, a step repeats that of the job, such as `--gpus=4`
- * for two nodes together or `--gpus-per-task=1`, and it gets none of the GPUs that came with `--exclusive`.
+ * Returns the step's `--gres` value, since `--whole` covers only CPUs. Without it, a step inherits the
+ * job's request, such as `--gpus=4` across two nodes or `--gpus-per-task=1`, and gets none of the GPUs that
+ * came with `--exclusive`.
  */
 function gresOf({ gpus, otherGres = [] }: AllocatedNode): string {
   return [...(gpus === 0 ? [] : [`gpu:${gpus}`]), ...otherGres].join(",") || "none";
 }
 
-/** With these, MPI libraries take a program for a rank that srun has started, and srun takes them for options. */
+/**
+ * Step variables to unset. MPI libraries would treat a call as a rank of this step, and a nested srun would
+ * use them as options.
+ */
 const ofStep =
   "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS|OOM_KILL_STEP)";
 
-/** What the script does before the prologue. */
+/** Returns the script lines that precede the prologue. */
 export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): string[] {
   const name = shellQuote(node.name);
   return [
-    // srun's input ends when the map does, also if it is killed. The subshell hides the watcher from
-    // a `wait` in the prologue.
+    // Exit when srun's input closes, which happens when the map exits or is killed. The subshell hides the
+    // watcher from a `wait` in the prologue.
     "exec 9<&0 </dev/null",
     "( { cat <&9; kill $$; } >/dev/null 2>&1 & )",
     "exec 9<&-",
-    // Calls see a job of one node, as in the jobs that a map submits, so that mpirun stays on it.
+    // Make calls see a single-node job, like the jobs that a map submits, so that mpirun stays on this
+    // node.
     `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
     `export SLURM_JOB_NODELIST=${name} SLURM_NODELIST=${name} SLURM_JOB_NUM_NODES=1 SLURM_NNODES=1`,
     `export SLURM_JOB_CPUS_PER_NODE=${node.cpus} SLURM_TASKS_PER_NODE=${node.cpus}`,
-    // Where calls share a worker, no single number is right.
+    // Do not set this if calls of different sizes share a worker, since no single value is right.
     ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
-    // The workers share out all GPUs that they see.
+    // Hide surplus GPUs, because the workers divide all visible GPUs among themselves.
     ...(gpus === 0 ? [] : [keepGpus(count * gpus)]),
   ];
 }

@@ -1,6 +1,7 @@
-// A cluster that follows its work: how many jobs there are to be, from what the scheduler wishes,
-// the bounds, and how the queue behaves. Grows at once and shrinks late. What may go is named by
-// the scheduler; a job goes as a whole, after its workers have handed over what they hold.
+// Adaptive scaling. Sets the number of jobs from the scheduler's target (its "wish"), the user's bounds and
+// the state of the queue. Scaling up is immediate, and scaling down is delayed. The scheduler chooses which
+// workers to retire, and a job is always retired as a whole, after its workers have handed over their
+// results.
 
 import { isOwn } from "./detached.js";
 import { cancel, drain, giveUp } from "./job-ends.js";
@@ -38,7 +39,7 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
   state.submitAfterMs = 0;
 }
 
-/** Asks what is wished for, when it is time. */
+/** Requests the scheduler's target number of workers, if the interval has passed. */
 export function askWish({ state, out, nowMs }: Turn): void {
   const { adapting } = state;
   if (adapting === null || nowMs < adapting.askAtMs) return;
@@ -50,7 +51,11 @@ export function askWish({ state, out, nowMs }: Turn): void {
   out.wish = adapting.rules.targetDurationMs;
 }
 
-/** @param workers - null: the scheduler did not answer */
+/**
+ * Scales towards the scheduler's target.
+ *
+ * @param workers - null if the scheduler did not answer
+ */
 export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): void {
   const { state, nowMs } = turn;
   const { adapting } = state;
@@ -64,9 +69,9 @@ export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): v
   adapting.unbounded = jobs;
   wishes.push(wish);
   if (wishes.length > rules.waitCount) wishes.shift();
-  // What is not submitted any more is not there.
+  // Once submissions have been given up, the target cannot exceed the jobs that exist.
   if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
-  // The scheduler's wish leaves out the calls that jobs near their time limit are finishing.
+  // The scheduler's target excludes the calls that are finishing in jobs near their time limit.
   const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
   const total = Math.max(wish, Math.min(jobs + finishing, rules.maximumJobs));
   if (total >= state.wantedJobs) growTo(turn, adapting, total);
@@ -77,8 +82,8 @@ function growTo(turn: Turn, adapting: Adapting, wish: number): void {
   const { state, nowMs } = turn;
   adapting.surplus = null;
   if (wish === state.wantedJobs || state.isBroken) return;
-  // More jobs in a long queue would only stand behind those that wait there already. A detached run has
-  // the time, and after a change of coordinator it must get back to its size.
+  // Do not grow while the queue is slow: new jobs would only wait behind our pending ones. Detached runs
+  // are exempt, since they can afford to wait and must regain their size after a change of coordinator.
   const isQueueLong = counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
   if (isQueueLong && state.detached === null) return;
   adapting.grewMs = nowMs;
@@ -91,8 +96,9 @@ function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
   adapting.surplus ??= { sinceMs: nowMs, most: wish };
   adapting.surplus.most = Math.max(adapting.surplus.most, wish);
   const { sinceMs, most } = adapting.surplus;
-  // Who waits in the queue costs nothing, and loses its place by leaving.
-  // A detached run keeps a waiting job for each call that is left, as an array would: a running one may be cut off.
+  // Cancel pending jobs only after `patienceMs`, since they cost nothing and would lose their queue
+  // position. Like a job array, a detached run keeps a pending job per remaining call, in case a running
+  // job times out.
   const { live, up } = counts(turn);
   const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
   if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, unneeded);
@@ -104,7 +110,7 @@ function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
   out.whoGoes = excess * state.processes;
 }
 
-/** The newest first. */
+/** Cancels up to `most` pending jobs, newest first. */
 function giveUpWaiting(turn: Turn, most: number): void {
   const waiting = [...turn.state.slots.values()].filter(
     (slot) => isLive(slot) && (slot.phase === "queued" || slot.phase === "submitting"),
@@ -114,20 +120,24 @@ function giveUpWaiting(turn: Turn, most: number): void {
   want(turn, turn.state.wantedJobs - leaving.length, "adapt");
 }
 
-/** @param workers - addresses of those that may go; whom one would miss least comes first */
+/**
+ * Drains surplus jobs if the scheduler can spare all their workers.
+ *
+ * @param workers - addresses of the workers that may be retired, least useful first
+ */
 export function whoGoes(turn: Turn, workers: readonly string[]): void {
   const { state } = turn;
   const { adapting } = state;
   if (adapting === null) return;
   adapting.asksWhoGoes = false;
-  // Meanwhile more may be wished for.
+  // The target may have risen since the scheduler was asked.
   if (adapting.surplus === null || isEnding(state)) return;
   const excess = counts(turn).up - Math.max(...adapting.wishes);
   const order = new Map(workers.map((address, at) => [address, at]));
   const free = [...state.slots.values()].filter(
     (slot) => isUp(slot) && slot.workers.every(({ address }) => order.has(address)),
   );
-  // When the coordinator's job goes, another one has to take over.
+  // Retire the coordinator's job last, because another job would have to take over.
   const first = (slot: Slot): number =>
     isOwn(state, slot) ? order.size : (order.get(slot.workers[0]?.address ?? "") ?? 0);
   const leaving = free.sort((a, b) => first(a) - first(b)).slice(0, Math.max(0, excess));
@@ -135,13 +145,13 @@ export function whoGoes(turn: Turn, workers: readonly string[]): void {
   want(turn, state.wantedJobs - leaving.length, "adapt");
 }
 
-/** Nothing is begun any more, unless it changes its mind. */
+/** Whether the cluster is closing or detaching, so that no scaling may start. Detaching can still be aborted. */
 const isEnding = ({ closing, detaching }: ReconcileState): boolean =>
   closing !== null || detaching !== null;
 
 const isUp = (slot: Slot): boolean => isLive(slot) && slot.phase === "up" && !slot.expiring;
 
-/** Its request can never be met, and so can no other one like it. */
+/** Cancels a job whose request can never be met, and stops submitting, since all jobs make the same request. */
 export function hopeless(turn: Turn, slot: Slot): void {
   const { state, nowMs } = turn;
   if (state.adapting === null || slot.phase !== "queued" || slot.ref === null) return;
@@ -157,7 +167,7 @@ export function hopeless(turn: Turn, slot: Slot): void {
 interface Counts {
   live: number;
   up: number;
-  /** When the first of those that wait in the queue was submitted. */
+  /** When the oldest pending job was queued. */
   waitingSinceMs: number;
 }
 
@@ -166,7 +176,7 @@ function counts({ state }: Turn): Counts {
   for (const slot of state.slots.values()) {
     if (!isLive(slot) || slot.expiring) continue;
     found.live += 1;
-    // A suspended job keeps its task, so no other job has to stay for that.
+    // Count a suspended job as up. It keeps its task, so no other job needs to be kept for that task.
     if (slot.phase === "up" || isSuspended(slot.status)) found.up += 1;
     if (slot.phase !== "queued") continue;
     found.waitingSinceMs = Math.min(found.waitingSinceMs, slot.sinceMs);

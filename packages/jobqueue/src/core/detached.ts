@@ -1,5 +1,13 @@
-// What differs for the jobs of a detached run, which nobody watches: a standby job waits for the end of the
-// coordinator's job, submissions are repeated instead of failing, and replacing jobs is bounded by rounds.
+// Extra rules for the jobs of a detached run, which must recover from problems without the user:
+//
+// - Unless another job is pending, a standby job waits in the queue for the coordinator's job to end.
+// - Failed submissions are retried with backoff.
+// - Replacing jobs is limited by rounds. Each job has a mark with its round and the number of calls that
+//   had ended when it was submitted. If no call has ended since, its replacement is in the next round.
+//
+// For example, a job in round 1 fails before any further call ends. Its replacement is in round 2, and is
+// submitted at least 15 s after the failed job was (`roundPausesMs[1]`). Once a call ends, rounds restart
+// at 0.
 import type { JobDemand, SubmitObstacle } from "@acme/client";
 import type { JobMark, SubmitFailure } from "./outbox.js";
 import { noteFullQuota } from "./quota.js";
@@ -16,14 +24,14 @@ import {
   type Turn,
 } from "./state.js";
 
-/** The job in which the coordinator runs. */
+/** Whether a slot is the job in which this coordinator runs. */
 export const isOwn = ({ detached }: ReconcileState, { ref }: Slot): boolean =>
   ref !== null && slotName(ref) === detached?.ownJob;
 
 export const ownSlot = (state: ReconcileState): Slot | undefined =>
   [...state.slots.values()].find((slot) => isOwn(state, slot));
 
-/** Of two jobs, the one whose replacement comes in the later round, or later. */
+/** Returns the later of two marks, comparing by ended calls, then by round, and then by time. */
 export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null {
   if (a === null || b === null) return a ?? b;
   const order = a.endedCalls - b.endedCalls || a.round - b.round || a.atMs - b.atMs;
@@ -31,11 +39,12 @@ export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null 
 }
 
 /**
- * The mark of a job that is submitted now. Its round is one more than that of the jobs it replaces, unless
- * calls have ended since those were submitted.
+ * Returns the mark for a job submitted now. Its round is one higher than that of the jobs it replaces, or 0
+ * if calls have ended since those were submitted.
  *
- * @param after - the job that a standby waits for
- * @returns undefined if it must not be submitted, now or ever; the obstacle says which
+ * @param after - for a standby job, the job that it waits for
+ * @returns undefined if the job may not be submitted. Except for a standby, `detached.obstacle` then says
+ *   whether and when to retry.
  */
 export function nextMark(turn: Turn, detached: Detached, after?: Slot): JobMark | undefined {
   const { state, nowMs } = turn;
@@ -65,7 +74,7 @@ function holdUp(
   detached.obstacle = { ...obstacle, sinceMs };
 }
 
-/** No job is missing, so only what keeps a standby from being submitted still holds. */
+/** Clears an obstacle caused by failed jobs, once no job is missing. Submission errors still affect the standby. */
 export function forgetPause(detached: Detached): void {
   const { kind } = detached.obstacle ?? {};
   if (kind === "failing" || kind === "given-up") detached.obstacle = null;
@@ -82,7 +91,7 @@ export function lacksStandby(state: ReconcileState, detached: Detached): boolean
 const isWaiting = ({ phase, leaving }: Slot): boolean =>
   leaving === null && (phase === "submitting" || phase === "queued");
 
-/** Whether no task would wait longer than in an array if the running jobs began no more. */
+/** Whether each task has a job, as in a job array, so that running jobs need not start further tasks. */
 export function hasJobForEachTask({ detached, adapting, slots }: ReconcileState): boolean {
   if (detached === null || adapting === null) return false;
   const tasks = adapting.unbounded + countSlots(slots, isBusyFinishing);
@@ -91,28 +100,29 @@ export function hasJobForEachTask({ detached, adapting, slots }: ReconcileState)
 
 const isWaitingForTask = (slot: Slot): boolean => isWaiting(slot) && !slot.isStandby;
 
-/** The jobs that the coordinator has to cancel now, because of what happens to its own. */
+/** Returns the jobs to cancel because the coordinator's own job is ending. */
 export function inTheWay(state: ReconcileState, detached: Detached): Slot[] {
   const own = ownSlot(state);
   if (own === undefined) return [];
   const slots = [...state.slots.values()];
   const standbys = slots.filter((slot) => slot.isStandby && slot.leaving === null);
-  // Other jobs have all the work, and one of them will coordinate.
+  // The standby is not needed: other jobs have all the work, and one of them will become the coordinator.
   if (own.leaving === "idle" || own.leaving === "unwanted") return standbys;
   if (!hasPlace(own)) {
     const places = countSlots(state.slots, hasPlace);
     if (places > 0 && places >= neededJobs(state)) return standbys;
     for (const standby of standbys) standby.isStandby = false;
   }
-  // All jobs end together and fill the quota: one must make room for a successor while somebody can submit it.
-  // That may cost a call, so it is left to the background process if there is one.
+  // If all jobs are about to end and they fill the quota, cancel one, so that this coordinator can still
+  // submit a successor. That may interrupt a call, so rely on the supervisor process instead if there is
+  // one.
   if (detached.isSupervised || state.quota === null || slots.length < state.quota) return [];
   const isLast = slots.every((slot) => slot.expiring || slot.isNearLimit);
   if (!isLast || slots.some(({ phase }) => phase === "cancelling")) return [];
   return slots.filter((slot) => slot !== own).slice(0, 1);
 }
 
-/** Records a job that is over. */
+/** Records the mark and description of a job that has ended. */
 export function noteSpent({ state }: Turn, slot: Slot, story: string): void {
   const { detached } = state;
   if (detached === null) return;
@@ -141,7 +151,7 @@ export function retryLater(turn: Turn, detached: Detached, why: SubmitFailure, t
   if (isNew) out.log.push({ level: "warn", text: `a job will be submitted later: ${text}` });
 }
 
-/** Tells what has changed of the cluster's needs. */
+/** Reports the cluster's demand for jobs, if it has changed. */
 export function tellDemand(turn: Turn, detached: Detached): void {
   const { state, out } = turn;
   const text = state.failures.at(-1)?.text ?? "";

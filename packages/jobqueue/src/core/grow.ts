@@ -1,5 +1,5 @@
-// Submitting: how many jobs are missing, and what follows when a submission works or does not. A
-// scale request is answered when all that it needed is in the queue.
+// Submits and retires jobs to match the target number, and handles the results of submissions. A scale
+// request is answered once all the jobs that it needs are in the queue.
 import type { JobRef } from "../drivers/driver.js";
 import {
   forgetPause,
@@ -26,7 +26,7 @@ import {
   type Turn,
 } from "./state.js";
 
-/** Asks for what is missing, and lets scale requests wait for it. */
+/** Submits the missing jobs, and answers the scale requests whose submissions have completed. */
 export function grow(turn: Turn): void {
   const { state } = turn;
   const { limits, slots, detached } = state;
@@ -80,9 +80,9 @@ function keepStandby(turn: Turn, detached: Detached): void {
 function maySubmit(turn: Turn): boolean {
   const { state, nowMs } = turn;
   if (roomInQuota(turn) === 0) return false;
-  // What may be there already is not asked for again before the queue has been looked at.
+  // After an unanswered submission (`doubtMs`), poll the queue first, since its jobs may exist after all.
   if (state.isBroken || nowMs < state.submitAfterMs || state.doubtMs !== null) return false;
-  // What is allowed is found out by one submission after another.
+  // While probing a site's limits, allow only one submission at a time.
   if (state.jobsAtOnce >= state.limits.arraySize && state.quota === null && !state.isFull)
     return true;
   return countSlots(state.slots, ({ phase }) => phase === "submitting") === 0;
@@ -112,7 +112,7 @@ export function submitted(turn: Turn, submission: number, refs: readonly JobRef[
   for (const [i, slot] of open.entries()) {
     slot.ref = refs[i] ?? null;
     slot.namedMs = nowMs;
-    // Given up while the command was under way: there is something to cancel only now.
+    // If the job was cancelled during its submission, send the cancellation now that it has an id.
     if (slot.leaving === null) enter(slot, "queued", nowMs);
     else {
       enter(slot, "cancelling", nowMs);
@@ -136,12 +136,12 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
     state.straysUntilMs = nowMs + state.limits.strayMs;
     state.pollAtMs = Math.min(state.pollAtMs, state.doubtMs + 1);
   }
-  // A site allows a user so many jobs at once, or an array so many, and says it only by refusing more. So
-  // half of them are tried, down to one.
+  // Sites limit the jobs per user and per array, and reveal those limits only by rejecting a submission. So
+  // retry with half as many jobs, down to one.
   if (why === "too-many") state.jobsAtOnce = Math.max(1, Math.floor(refused.length / 2));
   if (why === "too-many" && refused.length > 1) return;
   const { detached } = state;
-  // Only the user, who is there at the first submission, can do something about a full quota.
+  // Report a full quota as an error only at the first submission, when the user is present to fix it.
   const mayWait = detached?.coordinates || state.limits.sharesQuota;
   const isFinal = detached?.isRefusalFinal && (why === "refused" || !mayWait);
   if (detached !== null && (why === "busy" || !isFinal)) {
@@ -160,7 +160,7 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
     state.submitAfterMs = nowMs + state.limits.refusedPauseMaxMs;
     return;
   }
-  // The same request will be refused again.
+  // Give up, since the same request would be rejected again.
   state.isBroken = true;
   fail(turn, null, message);
   out.log.push({ level: "warn", text: message });
@@ -172,7 +172,7 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   }
 }
 
-/** @returns false if there is no job at all: then something else is wrong with the request */
+/** Continues with the jobs that fit in the quota. Returns false if none ever did, which suggests a bad request. */
 function makeDoWithFewer(turn: Turn, message: string): boolean {
   const { state, out } = turn;
   const live = countSlots(state.slots, hasPlace);
@@ -189,8 +189,8 @@ function makeDoWithFewer(turn: Turn, message: string): boolean {
 const slotsOf = ({ state }: Turn, submission: number): Slot[] =>
   [...state.slots.values()].filter((slot) => slot.submission === submission && slot.ref === null);
 
-// Fewer jobs: which ones go. First those that do not run yet, the newest first; then those whose
-// workers have the least to do and to hand over. A job is the smallest thing that goes.
+// The order in which jobs are removed when scaling down. Jobs that are not running yet go first, newest
+// first. Then come those whose workers have the least work and data. Only whole jobs are removed.
 const order: readonly Phase[] = ["submitting", "queued", "starting", "silent", "up"];
 
 export function shrink(turn: Turn): void {
@@ -207,7 +207,7 @@ export function shrink(turn: Turn): void {
   }
 }
 
-/** A new coordinator may inherit one job too many, such as the standby of its predecessor. It must not start. */
+/** Cancels pending jobs above the maximum. A new coordinator may inherit one, such as its predecessor's standby. */
 function cancelAboveMaximum(turn: Turn): void {
   const { servesMap, adapting, slots } = turn.state;
   if (!servesMap || adapting === null) return;
@@ -226,6 +226,6 @@ function compare(a: Slot, b: Slot): number {
   return load(a) - load(b) || b.id - a.id;
 }
 
-/** Seconds until it could be gone: its work, and moving what it holds at some 100 MB/s. */
+/** Estimates the seconds needed to retire a job: its remaining work, plus moving its data at 100 MB/s. */
 const load = ({ members }: Slot): number =>
   members.reduce((sum, { occupancyS, storedBytes }) => sum + occupancyS + storedBytes / 1e8, 0);

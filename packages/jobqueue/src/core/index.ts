@@ -1,4 +1,4 @@
-// The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
+// The interface of the job-queue core for its shell. The core runs no commands and reads no clock.
 
 export { laterMark } from "./detached.js";
 export { isBlocked, isSuspended } from "./job-states.js";

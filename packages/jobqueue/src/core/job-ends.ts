@@ -1,5 +1,5 @@
-// How jobs come to their end: asked to leave, cancelled, failed; what that means for the next ones, and what
-// is said of it: two hundred that end in the same way are one line. Must not know who asked the queue.
+// Drains and cancels jobs, and backs off after job failures. Also logs how jobs ended, combining many
+// identical endings into one line.
 import { getOrInsert } from "@acme/runtime/values";
 import { isOwn } from "./detached.js";
 import { isSuspended } from "./job-states.js";
@@ -18,7 +18,7 @@ export function noteEnd(turn: Turn, name: string, ending: string, level: Ending[
   getOrInsert(turn.endings, ending, () => ({ level, names: [] })).names.push(name);
 }
 
-/** Before what was concluded from it. */
+/** Logs the jobs that ended in this step, ahead of any messages about the consequences. */
 export function sayEnds({ endings, out }: Turn): void {
   const lines = [...endings].flatMap(([ending, { level, names }]) =>
     names.length <= linesEach
@@ -28,10 +28,13 @@ export function sayEnds({ endings, out }: Turn): void {
   out.log.unshift(...lines);
 }
 
-// What a failed job means for the next ones: wait a little longer each time, and give up when they
-// fail one after another, because then the fault is not a node's.
 
-/** @param slot - whose job failed; null: it was not even submitted */
+/**
+ * Records a failure and delays the next submission with exponential backoff. Gives up after repeated
+ * failures, since those are unlikely to be caused by one bad node.
+ *
+ * @param slot - the failed job, or null if its submission failed
+ */
 export function fail(turn: Turn, slot: Slot | null, text: string): void {
   const { state, out, nowMs } = turn;
   const { limits } = state;
@@ -41,19 +44,19 @@ export function fail(turn: Turn, slot: Slot | null, text: string): void {
   const count = state.failures.length;
   const backoffMs = limits.respawnBackoffMs * 2 ** (count - 1);
   state.submitAfterMs = nowMs + Math.min(backoffMs, limits.respawnBackoffMaxMs);
-  // The first few say what all the others would.
+  // After giving up, fetch no more job logs. They would repeat the first few.
   if (state.isBroken) return;
   if (slot !== null && ref !== null) {
     out.tail.push({ slot: slot.id, ref });
     state.tails.add(slot.id);
   }
-  // A detached run gives up by rounds, which its coordinators count together.
+  // A detached run instead gives up after a number of rounds, counted across all its coordinators.
   if (count < limits.failures || state.detached !== null) return;
   const when = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
   giveUp(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
 }
 
-/** Submits nothing more: it would not go better. */
+/** Stops submitting jobs until the next `scale()` or `adapt()`, and reports why. */
 export function giveUp({ state, out }: Turn, code: ErrorCode, message: string): void {
   state.isBroken = true;
   const until = "no more are submitted until the next scale() or adapt()";
@@ -61,7 +64,7 @@ export function giveUp({ state, out }: Turn, code: ErrorCode, message: string): 
   out.notifications.push({ type: "error", code, message });
 }
 
-/** The end of a failed job's output, for who wants to know why. */
+/** Adds the end of a failed job's output to its failure record, and logs it. */
 export function tailed({ state, out }: Turn, slot: number, text: string): void {
   state.tails.delete(slot);
   const at = state.failures.findIndex((one) => one.slot === slot);
@@ -73,7 +76,7 @@ export function tailed({ state, out }: Turn, slot: number, text: string): void {
 
 export const nameOf = ({ ref }: Slot): string => (ref === null ? "?" : slotName(ref));
 
-/** Ends a job for good. What is not submitted yet is cancelled as soon as it has a name. */
+/** Cancels a job. If it is still being submitted, it is cancelled as soon as it has an id. */
 export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const { state, out, nowMs } = turn;
   const isInGoodOrder =
@@ -108,14 +111,14 @@ export function awaitExit({ state, nowMs, touched }: Turn, slot: Slot): void {
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
 
-/** The coordinator's job ends when the coordinator does, which may have a container to finish. */
+/** Stops tracking the coordinator's job without cancelling it, since it may still have to write the container. */
 function leaveToItself({ state }: Turn, slot: Slot): void {
   state.slots.delete(slot.id);
   state.others = [...state.others, nameOf(slot)];
   if (state.detached !== null) state.detached.keepsStandby = false;
 }
 
-/** Lets the workers of a job finish and hand over what they hold; then the job ends by itself. */
+/** Lets a job's workers finish their tasks and hand over their results, after which the job exits by itself. */
 export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
   if (slot.workers.length === 0) {
     cancel(turn, slot, reason);
@@ -124,18 +127,18 @@ export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const { state, out, nowMs } = turn;
   slot.leaving = reason;
   enter(slot, "draining", nowMs);
-  // Whose time is up is ended by the batch system; until then its tasks may go on.
+  // The tasks of an expiring job may run until the batch system enforces its time limit.
   const endMs = reason === "expired" ? (slot.status?.endMs ?? 0) : 0;
   slot.deadlineMs = Math.max(nowMs + state.limits.drainMs, endMs);
   turn.touched.add(slot.id);
   const workers = slot.members.map(({ address }) => address);
   const withinMs = slot.deadlineMs - nowMs;
-  // With the cluster all results are gone; a successor takes them from a job whose time is up.
+  // A closing cluster drops its results. An expiring job waits for its replacement to take them.
   const untaken = state.closing !== null ? "drop" : reason === "expired" ? "wait" : "stay";
   out.retire.push({ slot: slot.id, workers, withinMs, untaken });
 }
 
-/** So many jobs with one ending have a line each; more of them share one. */
+/** Up to this many jobs with the same ending get a log line each. More than that share one line. */
 const linesEach = 3;
 
 function some(names: readonly string[]): string {

@@ -1,5 +1,5 @@
-// Distinctions between the states of jobs that drivers leave to the words of their batch system.
-// Pure: it reads only one status at a time.
+// Detects job states that drivers do not distinguish, using the batch system's own state and reason
+// strings.
 import type { JobStatus } from "../drivers/driver.js";
 
 /** Drivers report a suspended job as running, since it keeps its processes. */

@@ -1,70 +1,70 @@
-// Every number that bounds what this core waits for, asks for or tries again.
-// What bounds single commands belongs to the shell.
+// The timeouts, retry limits and other bounds of the job-queue core. Limits of single commands are in the
+// shell.
 
 export const reconcileLimits = {
-  /** Between two polls while a job waits or starts. */
+  /** Poll interval while a job is pending or starting. */
   pollWaitingMs: 5_000,
-  /** Between two polls when all is as it should be. */
+  /** Poll interval while no change is expected. */
   pollSteadyMs: 30_000,
-  /** Before a poll that follows something we did. */
+  /** Delay before the poll that follows a submission or cancellation. */
   pollSoonMs: 1_000,
-  /** Between polls while the batch system does not answer, at most. */
+  /** Maximum poll interval while the batch system is not answering. */
   pollBackoffMs: 60_000,
   /** A job that runs must have all its workers registered within this time. */
   startMs: 120_000,
-  /** Workers may be away for so long before their job is given up. */
+  /** How long a job's workers may be disconnected before the job counts as failed. */
   silentMs: 10_000,
-  /** For tasks to end and results to move before a job is cancelled. */
+  /** How long a draining job has to finish its tasks and hand over its results before it is cancelled. */
   drainMs: 600_000,
-  /** For the job to end by itself after its workers have left. */
+  /** How long a job has to exit after its workers have left. */
   exitMs: 10_000,
   /** A cancelled job is cancelled again after this time. */
   cancelMs: 15_000,
   /** A job that the queue shows as completing for longer than this is assumed to have no processes left. */
   endingMs: 600_000,
-  /** A job that ends within this time of its limit, for no reason that the queue names, was ended by the limit. */
+  /** A job that ends this close to its time limit, with no reported reason, is assumed to have timed out. */
   atLimitMs: 10_000,
-  /** A submitted job may be unknown to the batch system for so long. */
+  /** How long a newly submitted job may be missing from the queue listing. */
   unknownMs: 20_000,
-  /** A replacement is asked for so long before a job's time is up. */
+  /** How long before a job's time limit its replacement is submitted. */
   replaceLeadMs: 120_000,
-  /** Workers of a job whose time is up are told to leave so long before. */
+  /** How long before a job's time limit its workers are retired. */
   drainLeadMs: 50_000,
-  /** A worker that has come is left alone for so long, however little time its job has. */
+  /** How long new workers may take tasks, even if their job seems to have too little time left for them. */
   settleMs: 5_000,
-  /** Failures within `failureWindowMs` after which nothing is submitted any more. */
+  /** Submissions stop after this many failures within `failureWindowMs`. */
   failures: 4,
   failureWindowMs: 300_000,
-  /** After the first failure; doubled with each further one. */
+  /** Delay before replacing a failed job. It doubles with each further failure. */
   respawnBackoffMs: 2_000,
   respawnBackoffMaxMs: 120_000,
-  /** After a submission failed for a reason that may pass. */
+  /** Delay before retrying a submission after a temporary error. */
   submitBackoffMs: 5_000,
-  /** A controller that answers again takes so long for what it was sent before. */
+  /** How long a controller that has recovered may need to process its backlog of requests. */
   catchUpMs: 3_000,
-  /** Jobs of such a submission may turn up in the queue for so long. */
+  /** How long the jobs of an unanswered submission may take to appear in the queue. */
   strayMs: 600_000,
-  /** Until another job is tried when the user's quota is full; doubled with each refusal. */
+  /** Delay before trying another job when the user's quota is full. It doubles with each rejection. */
   fullBackoffMs: 30_000,
-  /** The longest such pause while some of our jobs are in the queue. The end of one of them cuts it short. */
+  /** The maximum of that delay while we have jobs in the queue. A job that ends is still replaced at once. */
   fullBackoffMaxMs: 900_000,
   /** A quota that an earlier coordinator has found counts as this many refusals, so that the pauses stay long. */
   inheritedRefusals: 5,
-  /** Whether waiting for room applies to a cluster without jobs too, as others of its map may have them all. */
+  /** Whether to wait for quota even with no jobs in the queue, since the map's other clusters may be using it. */
   sharesQuota: false,
   /**
-   * Of a detached run: how long after a job that made no progress its replacement may be submitted, by round.
-   * After the last round none is.
+   * In a detached run, the minimum time between submitting a job that made no progress and submitting its
+   * replacement, by round. After the last round, jobs are no longer replaced.
    */
   roundPausesMs: [0, 15_000, 60_000, 240_000, 960_000] as readonly number[],
-  /** While each waiting task has a job in the queue, a job needs time for so many average tasks to begin one. */
+  /** While every task has a job, a running job starts a task only if it has time for this many average tasks. */
   safeTasks: 3,
-  /** Of a detached run: between two attempts to submit, at most; if they are refused outright, longer. */
+  /** Maximum delay between submission attempts of a detached run. The longer one applies after a rejection. */
   retryPauseMaxMs: 120_000,
   refusedPauseMaxMs: 600_000,
-  /** Elements of one array. */
+  /** Maximum size of a job array. */
   arraySize: 1_000,
-  /** Jobs of ours that may be in the queue at once. */
+  /** Maximum number of our jobs in the queue. */
   queuedJobs: 10_000,
 };
 
@@ -73,17 +73,17 @@ export type ReconcileLimits = typeof reconcileLimits;
 export interface AdaptRules {
   readonly minimumJobs: number;
   readonly maximumJobs: number;
-  /** Between two questions to the scheduler. */
+  /** Interval between requests for the scheduler's target. */
   readonly intervalMs: number;
-  /** So many answers in a row must wish for fewer jobs before any that run leave. */
+  /** Running jobs are retired only after this many consecutive targets below the current size. */
   readonly waitCount: number;
-  /** The work at hand should be done in about this time. */
+  /** Target time for completing the current work. */
   readonly targetDurationMs: number;
-  /** After growing nothing that runs leaves for so long. */
+  /** No running job is retired for this long after scaling up. */
   readonly cooldownMs: number;
   /**
-   * Jobs may wait in the queue for so long before it counts as slow, when no more are submitted;
-   * and so long they stay there after they seem to be needed no more.
+   * If a job has been pending this long, the queue counts as slow and scaling up pauses. Pending jobs are
+   * also kept this long after they become unnecessary.
    */
   readonly patienceMs: number;
 }

@@ -1,17 +1,17 @@
-// All that can happen to a cluster of jobs. Every one is plain data; nothing else changes state.
-// Must not know where an event comes from.
+// The inputs and outputs of the job-queue core. Events are plain data, and are the only way to change its
+// state. The outbox lists the actions that the shell must carry out.
 import type { JobDemand } from "@acme/client";
 import type { BatchOutcome, JobRef, JobStatus } from "../drivers/driver.js";
 import type { AdaptRules } from "./limits.js";
 
 export type RequestId = number;
 
-/** It may work in a moment, with fewer jobs, or never. */
+/** Why a submission failed: `busy` may succeed later, `too-many` with fewer jobs, and `refused` never. */
 export type SubmitFailure = "busy" | "too-many" | "refused";
 
-/** What a detached run knew when it submitted a job. */
+/** The progress of a detached run at the time when a job was submitted. */
 export interface JobMark {
-  /** How many jobs in a row came before it without progress. */
+  /** How many times in a row jobs were replaced without progress before this one. */
   readonly round: number;
   /** How many calls had ended. */
   readonly endedCalls: number;
@@ -22,7 +22,7 @@ export interface JobMark {
 export interface AdoptedJob {
   readonly ref: JobRef;
   readonly mark?: JobMark | undefined;
-  /** It waits for the end of the job that this process runs in. */
+  /** Whether the job waits for the end of the job in which this process runs. */
   readonly isStandby?: boolean | undefined;
 }
 
@@ -30,19 +30,19 @@ export interface AdoptedJob {
 export interface Submission {
   readonly submission: number;
   readonly count: number;
-  /** Only in a detached run. */
+  /** Set only in a detached run. */
   readonly mark?: JobMark | undefined;
   readonly isStandby?: boolean | undefined;
 }
 
 export type ReconcileEvent =
-  /** So many jobs are wanted; answered when they are submitted. */
+  /** Sets the target number of jobs. Answered once they are submitted. */
   | { type: "scale"; requestId: RequestId; jobs: number }
-  /** The number of jobs follows the work, within these bounds; null: it does not any more. */
+  /** Starts adaptive scaling, or stops it if `rules` is null. */
   | { type: "adapt"; rules: AdaptRules | null }
-  /** So many workers would do; null: the scheduler did not say. */
+  /** The scheduler's target number of workers, which is null if it did not answer. */
   | { type: "wished"; workers: number | null; pythonWorkers?: number }
-  /** Addresses of workers that may go, the least missed first. */
+  /** Addresses of the workers that the scheduler can spare, least useful first. */
   | { type: "who-goes"; workers: readonly string[] }
   | { type: "submitted"; submission: number; refs: readonly JobRef[] }
   | {
@@ -51,35 +51,34 @@ export type ReconcileEvent =
       why: SubmitFailure;
       message: string;
     }
-  /** What the batch system said, asked at `askedMs`. */
+  /** The result of a queue poll that was started at `askedMs`. */
   | { type: "polled"; askedMs: number; statuses: readonly JobStatus[] }
   | { type: "poll-failed"; message: string }
   /** The scheduler's workers by the name of their slot. */
   | {
       type: "workers";
       bySlot: ReadonlyMap<string, readonly WorkerSight[]>;
-      /** What they have to do is as of now; otherwise it may be older than they are. */
+      /** Whether the workers' load figures are current. Otherwise they may be older than the list of workers. */
       isFresh?: boolean;
-      /** How long the shortest of the waiting tasks takes at least; 0 if nothing waits. */
+      /** A lower bound on the duration of the waiting tasks, or 0 if none is waiting. */
       nextTaskMs?: number;
     }
-  /** The workers of a slot have handed over what they held. */
-  /** `isLost`: some were gone before they had finished and handed over. */
+  /** Retiring a job's workers has completed. `isLost` means that some disappeared before handing over. */
   | { type: "retired"; slot: number; ok: boolean; isLost?: boolean }
   | { type: "wait"; requestId: RequestId; workers: number; timeoutMs: number | null }
   | { type: "request-gone"; requestId: RequestId }
   | { type: "log-tail"; slot: number; text: string }
-  /** A job has our mark and is no workers'. */
+  /** A job has our tag but is not a worker job, so it must not be adopted. */
   | { type: "other-job"; name: string }
-  /** These jobs were there before us, and so many are wanted. */
+  /** Takes over the jobs of an earlier process, and sets the target number to `jobs`. */
   | { type: "adopt"; jobs: number; found: readonly AdoptedJob[] }
-  /** So many calls of a detached run have ended. */
+  /** Reports how many calls of a detached run have ended. */
   | { type: "progress"; endedCalls: number; isSupervised?: boolean | undefined }
   /** From now on the jobs belong to one map. */
   | { type: "serve-map" }
-  /** Answered when nothing is under way, so that another process can take over. */
+  /** Prepares for another process to take over. Answered once no job is being submitted, drained or cancelled. */
   | { type: "detach"; requestId: RequestId }
-  /** `stopsWorkers`: the scheduler is being closed too, and tells its workers to exit. */
+  /** Ends all jobs. `stopsWorkers` means that the scheduler is closing too, and will tell its workers to exit. */
   | { type: "close"; requestId: RequestId; drain: boolean; stopsWorkers?: boolean };
 
 type Reply =
@@ -90,7 +89,7 @@ type ReplyCode = "SUBMIT_FAILED" | "WORKERS_NOT_STARTED" | "CLOSED";
 
 export type ErrorCode = "SUBMIT_FAILED" | "JOBS_FAILED" | "NEVER_RUNS";
 
-/** What else happens, for who listens. */
+/** Events for the cluster's listeners. */
 export type Notification =
   | { type: "worker"; change: "added" | "removed"; job: string; address: string }
   | { type: "scale"; cause: "scale" | "adapt"; jobs: number; before: number }
@@ -102,17 +101,17 @@ interface Retire {
   readonly slot: number;
   readonly workers: readonly string[];
   readonly withinMs: number;
-  /** If nobody can take what they hold they work on, wait for somebody, or drop it. */
+  /** If no other worker can take their results: whether the workers stay, wait for one, or drop the results. */
   readonly untaken: Untaken;
 }
 
-/** What the scheduler is told of workers that are not here, for those who wait for them. */
+/** The outlook for missing workers. The scheduler passes it on to clients that are waiting for workers. */
 export interface Forecast {
-  /** So many may still come. */
+  /** Number of workers that may still arrive. */
   readonly coming: number;
-  /** What keeps them; empty: nothing is known. */
+  /** Why they are delayed. Empty if unknown. */
   readonly why: string;
-  /** Some that are wanted will never come. */
+  /** Whether some of the requested workers will never arrive. */
   readonly never: boolean;
 }
 
@@ -120,26 +119,26 @@ export class ReconcileOutbox {
   submit: Submission[] = [];
   cancel: JobRef[] = [];
   retire: Retire[] = [];
-  /** Asks for the end of a job's own output, for the error. */
+  /** Failed jobs whose last output should be read for the error message. */
   tail: { slot: number; ref: JobRef }[] = [];
   poll = false;
-  /** Asks the scheduler how many workers get the work done in so many milliseconds. */
+  /** Asks the scheduler how many workers are needed to finish the work in this many milliseconds. */
   wish: number | null = null;
-  /** Asks the scheduler which workers go if so many have to, whole jobs of them. */
+  /** Asks the scheduler to choose this many workers to retire, grouped by job. */
   whoGoes: number | null = null;
-  /** Null: nothing new. */
+  /** Null if the forecast has not changed. */
   forecast: Forecast | null = null;
-  /** The scheduler has to be told of a change in `view.runningJobs`. */
+  /** Whether `view.runningJobs` has changed and must be sent to the scheduler. */
   tellRunning = false;
-  /** Of a detached run; null: nothing new. */
+  /** A detached run's demand for jobs. Null if it has not changed. */
   demand: JobDemand | null = null;
   replies: Reply[] = [];
-  /** Jobs whose story has gone on, for who listens. */
+  /** Jobs that changed in this step, for the cluster's listeners. */
   changed: JobReport[] = [];
   notifications: Notification[] = [];
   log: { level: "info" | "warn" | "error"; text: string }[] = [];
   wakeAtMs: number | null = null;
-  /** Everything is over: nothing of ours is left in the queue. */
+  /** Whether the cluster has closed and none of its jobs are left in the queue. */
   finished = false;
 }
 
@@ -149,10 +148,10 @@ export const newOutbox = (): ReconcileOutbox => new ReconcileOutbox();
 export interface WorkerSight {
   readonly address: string;
   readonly status: string;
-  /** Seconds of work that it has. */
+  /** Estimated seconds of work assigned to the worker. */
   readonly occupancyS: number;
   readonly storedBytes: number;
-  /** It is dask's, and runs beside those by which its job is counted. */
+  /** Whether this is a Python Dask worker, which does not count towards its job's worker processes. */
   readonly isPython?: boolean;
 }
 
@@ -184,11 +183,11 @@ export interface JobReport {
   readonly outcome: BatchOutcome | "lost" | null;
   /** Whether the job ended because of its walltime, even if its workers retired before the limit. */
   readonly isExpired?: true;
-  /** @internal The batch system has ended it at its time limit. */
+  /** @internal Whether the batch system ended the job at its time limit. */
   readonly isTimedOut?: true;
-  /** @internal Its time limit according to the queue, once it has run. */
+  /** @internal The job's time limit according to the queue. Known once the job has started. */
   readonly limitMs?: number;
-  /** @internal It waits for the end of the job that coordinates a detached run. */
+  /** @internal Whether the job waits for the end of the job that coordinates a detached run. */
   readonly isStandby?: true;
   /** Exit code; null if there is none. */
   readonly exitCode: number | null;
@@ -199,9 +198,15 @@ export interface JobReport {
 }
 
 /**
- * `submitting`: the command is under way. `queued`: submitted. `starting`: the batch system says
- * that it runs, its workers are not all here. `up`: they are. `silent`: they were, and are away.
- * `draining`: its workers are leaving. `cancelling`: we have cancelled it.
+ * The lifecycle of a job:
+ *
+ * - `submitting`: the submit command is running.
+ * - `queued`: the job is pending.
+ * - `starting`: the job is running, but not all its workers have connected.
+ * - `up`: all its workers are connected.
+ * - `silent`: its workers were connected, but have disconnected.
+ * - `draining`: its workers are retiring.
+ * - `cancelling`: the job has been cancelled, but is still in the queue.
  */
 export type Phase =
   "submitting" | "queued" | "starting" | "up" | "silent" | "draining" | "cancelling";

@@ -1,5 +1,5 @@
-// What the batch system says, and when to ask it again: often while something is about to happen,
-// seldom when all is well, ever more seldom while it does not answer.
+// Applies the results of polling the batch system, and schedules the next poll. Polls are frequent while
+// changes are expected, rare in a steady state, and back off while the batch system is not answering.
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { noteAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";
@@ -12,7 +12,7 @@ type Polled = Extract<ReconcileEvent, { type: "polled" }>;
 export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   const { state, nowMs } = turn;
   state.pollUnderWay = false;
-  // As loud as the message that it did not.
+  // Log the recovery at the same level as the outage.
   if (state.pollFailures > 0)
     turn.out.log.push({ level: "warn", text: "the batch system is responding again" });
   state.pollFailures = 0;
@@ -32,15 +32,15 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   if (state.doubtMs !== null && askedMs > state.doubtMs) state.doubtMs = null;
 }
 
-/** The scheduler does not start a task again while its first attempt may be running in one of these jobs. */
+/** Sends the running jobs to the scheduler, so that it does not restart a task that may still run in one. */
 function tellRunning({ state, out, nowMs }: Turn): void {
   const jobs = runningJobs(state, nowMs).join();
   out.tellRunning ||= jobs !== state.toldRunning;
   state.toldRunning = jobs;
 }
 
-// The answer may be older than the job, and a busy controller may not know a new one yet. What we
-// have cancelled need not be seen once more.
+// Whether a job's absence from a poll means that it has ended. The poll may predate the job, and a busy
+// controller may not list a new job yet. Jobs that were listed before or cancelled get no grace period.
 function mayBeGone(slot: Slot, askedMs: number, unknownMs: number): boolean {
   if (askedMs <= slot.sinceMs && slot.phase !== "up") return false;
   const isExpected = slot.wasNamed || slot.phase === "cancelling";
@@ -80,7 +80,7 @@ function pauseMs({ state }: Turn): number {
   if (pollFailures > 0) {
     return Math.min(limits.pollWaitingMs * 2 ** (pollFailures - 1), limits.pollBackoffMs);
   }
-  // Somebody waits for the end of it.
+  // Poll quickly, because the caller of `close()` is waiting.
   if (state.closing !== null) return limits.pollSoonMs;
   const isBusy =
     doubtMs !== null || someSlot(slots, (slot) => slot.ref !== null && isUnsettled(slot));
@@ -88,14 +88,14 @@ function pauseMs({ state }: Turn): number {
 }
 
 /**
- * Jobs with our mark that nobody here knows: the command that submitted them got no answer in time. They
- * count as those that were asked for; if others were submitted meanwhile, the last ones go. In a detached
- * run they may also come from its background process, at any time.
+ * Adopts unknown jobs that have our tag. They come from a submit command that timed out or, in a detached
+ * run, from the supervisor process. They count towards the target, so if replacements were submitted in the
+ * meantime, the newest jobs are cancelled.
  */
 function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
   const { state, out, nowMs } = turn;
   if ((nowMs > state.straysUntilMs && state.detached === null) || state.tag === null) return;
-  // They may be those of a command that is still under way.
+  // Unknown jobs may belong to a submit command that is still running.
   if (someSlot(state.slots, ({ phase }) => phase === "submitting")) return;
   const known = new Set(state.others);
   for (const { ref } of state.slots.values()) if (ref !== null) known.add(slotName(ref));

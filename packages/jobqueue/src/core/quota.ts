@@ -1,9 +1,9 @@
-// The limit on how many jobs a user may have in the queue. Batch systems reveal it only by refusing a job, and
-// each refusal costs their controller work. So the number of our jobs at a refusal is remembered: a job that ends
-// is replaced at once, and more than that number are tried only after pauses that grow.
+// Tracks the limit on a user's jobs in the queue. Batch systems reveal it only by rejecting a job, which
+// costs their controller work. So we remember how many jobs we had at a rejection. Up to that number, ended
+// jobs are replaced at once. Going above it is tried only after increasing delays.
 import type { ReconcileState, Turn } from "./state.js";
 
-/** The coordinator's job loses its slot when its worker has left, but stays in the queue. */
+/** Counts our jobs, including the coordinator's, which stays in the queue after its slot is removed. */
 function jobsInQueue({ slots, others, detached }: ReconcileState): number {
   return slots.size + Number(others.includes(detached?.ownJob ?? ""));
 }
@@ -11,13 +11,13 @@ function jobsInQueue({ slots, others, detached }: ReconcileState): number {
 /** @returns how many jobs the next submission may ask for */
 export function roomInQuota({ state, nowMs }: Turn): number {
   if (state.quota === null) return Number.POSITIVE_INFINITY;
-  // An earlier coordinator has found the quota.
+  // The probe time is unset if the quota was inherited from an earlier coordinator.
   state.quotaProbeMs ??= nowMs + state.limits.retryPauseMaxMs;
   const room = state.quota - jobsInQueue(state);
   return room > 0 ? room : Number(nowMs >= state.quotaProbeMs);
 }
 
-/** A single job was refused. @returns when to try again if none of our jobs ends before */
+/** Records that the quota rejected a single job. Returns when to retry, unless one of our jobs ends sooner. */
 export function noteFullQuota({ state, nowMs }: Turn): number {
   const { fullBackoffMs, fullBackoffMaxMs, retryPauseMaxMs } = state.limits;
   state.quota = jobsInQueue(state);

@@ -1,5 +1,5 @@
-// All that is known of one group of equal jobs. Plain data; read from outside through view.ts.
-// Must not know commands, processes or the clock.
+// The state of the job-queue core for one group of identical jobs, and read-only queries on it. Each job is
+// tracked by a `Slot`.
 import type { SubmitObstacle } from "@acme/client";
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { isSuspended } from "./job-states.js";
@@ -16,7 +16,7 @@ import type {
 
 export interface Failure {
   readonly atMs: number;
-  /** Whose job it was; null: it was not submitted. */
+  /** The slot of the failed job. Null if the submission failed. */
   readonly slot: number | null;
   readonly text: string;
 }
@@ -27,27 +27,27 @@ export interface Waiter {
   readonly deadlineMs: number;
 }
 
-/** The place of this process in a detached run. */
+/** The role of this process in a detached run. */
 export interface DetachedOptions {
-  /** False: it only submits what is missing, and knows nothing of workers. */
+  /** Whether this process is the coordinator. If not, it only submits missing jobs and cannot see workers. */
   readonly coordinates: boolean;
-  /** Name of the job that it runs in. */
+  /** Name of the job in which this process runs, if any. */
   readonly ownJob: string | null;
-  /** Name of the job of the coordinator before it. */
+  /** Name of the previous coordinator's job. */
   readonly previousJob?: string | undefined;
-  /** This cluster has the job that waits for the end of that one. */
+  /** Whether this cluster is responsible for the standby job, which waits for the coordinator's job to end. */
   keepsStandby: boolean;
-  /** No job of this size was ever accepted, and it is known that this machine may submit. */
+  /** Whether a rejection is final, because this machine may submit and no job of this size was ever accepted. */
   isRefusalFinal: boolean;
   endedCalls: number;
-  /** The latest mark among the jobs that are over, and how that job ended. */
+  /** The latest mark of any ended job. `lastEnd` describes how the most recent job ended. */
   spent: JobMark | null;
   lastEnd: string;
-  /** Some of its jobs were submitted by an earlier process. */
+  /** Whether an earlier process has submitted jobs for this cluster. */
   readonly hasEarlierJobs?: boolean | undefined;
-  /** The quota as an earlier process has found it; see `ReconcileState.quota`. */
+  /** The quota found by an earlier process; see `ReconcileState.quota`. */
   readonly quota?: number | undefined;
-  /** The run's background process is alive, and will submit a job if none is left. */
+  /** Whether the run's supervisor process is alive, and so will submit a job if none is left. */
   isSupervised?: boolean | undefined;
 }
 
@@ -55,7 +55,7 @@ export interface Detached extends DetachedOptions {
   obstacle: SubmitObstacle | null;
   /** Submissions in a row that failed in the same way. */
   refusals: number;
-  /** The demand that was last told, as JSON. */
+  /** The last reported demand, as JSON. */
   told: string;
 }
 
@@ -65,57 +65,57 @@ export class ReconcileState {
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
   readonly processes: number;
-  /** Workers of Python beside them. */
+  /** Additional Python workers per job. */
   readonly pythonProcesses: number;
-  /** The batch system starts a job again that was preempted or lost its node. */
+  /** Whether the batch system requeues a job that was preempted or lost its node. */
   readonly requeues: boolean;
-  /** What marks our jobs in the queue, where that keeps it; null: they are known by their ids alone. */
+  /** The tag that identifies our jobs in the queue. Null if they can be identified only by id. */
   readonly tag: string | null;
-  /** Names of jobs that have the mark and are no workers'. */
+  /** Names of jobs that have our tag but are not worker jobs. */
   others: readonly string[];
-  /** After this a job ends, as far as was asked for; null: the queue alone knows. */
+  /** The requested time limit of a job. Null if the queue's default applies. */
   readonly walltimeMs: number | null;
   /**
    * The jobs belong to one map. Their number then limits how many calls run at once, so a job is replaced only
    * after its last call has ended.
    */
   servesMap: boolean;
-  /** The batch system has found the request possible before, so a limit that blocks it now may be temporary. */
+  /** Whether the batch system has accepted this request before, so that a limit blocking it may be temporary. */
   wasPossible: boolean;
-  /** The running jobs that the scheduler was last told of. */
+  /** The list of running jobs that was last sent to the scheduler. */
   toldRunning = "";
   wantedJobs = 0;
-  /** How long the shortest of the waiting tasks takes at least. */
+  /** A lower bound on the duration of the waiting tasks. */
   nextTaskMs = 0;
   hasWarnedOfLength = false;
   slots = new Map<number, Slot>();
   nextSlot = 0;
   nextSubmission = 0;
-  /** Nothing is submitted before. */
+  /** The earliest time for the next submission. */
   submitAfterMs = 0;
-  /** Jobs that one submission may ask for, as far as is known. */
+  /** The current estimate of how many jobs one submission may contain. */
   jobsAtOnce: number;
-  /** The batch system takes no more jobs of this user, though more are wanted. */
+  /** Whether the user's quota is preventing jobs that we want from being submitted. */
   isFull = false;
-  /** How many of our jobs were in the queue when a full quota refused one more; null: no limit is known. */
+  /** How many of our jobs were in the queue when the quota rejected another. Null if no limit is known. */
   quota: number | null;
-  /** Such refusals since the queue last took more jobs than that, and when to try for more again. */
+  /** The number of rejections since `quota` was last exceeded, and when to try exceeding it again. */
   quotaRefusals = 0;
   quotaProbeMs: number | null = null;
   /**
-   * A submission failed that may have worked all the same: what the queue says after this time tells. Null:
-   * there is none.
+   * Set after a submission that got no answer but may have succeeded. A poll started after this time shows
+   * whether it did. Null if no submission is in doubt.
    */
   doubtMs: number | null = null;
-  /** What jobs of such a submission were meant to be. */
+  /** The properties to give the jobs of an unanswered submission if they appear. */
   doubted: Pick<Slot, "mark" | "isStandby"> | null = null;
-  /** Jobs of such a submission may turn up until then. */
+  /** Until when the jobs of an unanswered submission may appear in the queue. */
   straysUntilMs = Number.NEGATIVE_INFINITY;
-  /** Recent ones, the newest last. */
+  /** Recent failures, oldest first. */
   failures: Failure[] = [];
   /** Slots whose output has been asked for. */
   tails = new Set<number>();
-  /** Too many failures: nothing is submitted until the next scale. */
+  /** Whether submissions have been given up until the next `scale()` or `adapt()`. */
   isBroken = false;
   pollAtMs = Number.POSITIVE_INFINITY;
   pollUnderWay = false;
@@ -123,16 +123,16 @@ export class ReconcileState {
   /** Scale requests, each with the submissions that it waits for. */
   scaling = new Map<RequestId, Set<number>>();
   waiters: Waiter[] = [];
-  /** What the scheduler was told last; null: nothing by us, but perhaps by who had the jobs before. */
+  /** The forecast last sent to the scheduler. Null if we have sent none, though an earlier process may have. */
   forecast: Forecast | null = null;
-  /** It follows the work; null: it has the size that it was given. */
+  /** The state of adaptive scaling. Null if the cluster has a fixed size. */
   adapting: Adapting | null = null;
   closing: RequestId | null = null;
-  /** Another process is to take over: nothing new is begun. */
+  /** The detach request, if any. While it is set, the cluster does not scale. */
   detaching: RequestId | null = null;
-  /** All that was under way then has ended. */
+  /** Whether the detach request has been answered. */
   hasDetached = false;
-  /** The last jobs that are over. */
+  /** The most recently ended jobs. */
   past: JobReport[] = [];
 
   constructor(options: ReconcileOptions) {
@@ -172,7 +172,7 @@ export interface Turn {
   readonly state: ReconcileState;
   readonly out: ReconcileOutbox;
   readonly nowMs: number;
-  /** Slots whose story goes on in this step. */
+  /** Slots that changed in this step. */
   readonly touched: Set<number>;
   /** How jobs ended in this step. */
   readonly endings: Map<string, Ending>;
@@ -181,39 +181,39 @@ export interface Turn {
 export class Slot {
   readonly id: number;
   readonly submission: number;
-  /** Null until the command has answered. */
+  /** Null until the submit command has returned. */
   ref: JobRef | null = null;
   phase: Phase = "submitting";
   sinceMs: number;
   status: JobStatus | null = null;
-  /** When the batch system last named it. */
+  /** When the job was last listed in the queue. */
   namedMs: number;
-  /** It was named at least once, so that silence means something. */
+  /** Whether the queue has ever listed the job, so that its absence means that it has ended. */
   wasNamed = false;
   workers: readonly WorkerSight[] = [];
-  /** Those and its workers of Python: all that would end with it. */
+  /** All workers of the job, including its Python workers. */
   members: readonly WorkerSight[] = [];
-  /** Why it is to go; it is not replaced unless it failed. */
+  /** Why the job is being drained or cancelled. Null if it is not. */
   leaving: LeaveReason | null = null;
-  /** A replacement for it was asked for, because its time is nearly up. */
+  /** Whether the job is about to end and no longer counts towards the target, so that it gets a replacement. */
   expiring = false;
-  /** It will reach its time limit within `replaceLeadMs`. */
+  /** Whether the job will reach its time limit within `replaceLeadMs`. */
   isNearLimit = false;
-  /** Its time limit and when it reaches it, as last reported while it was running. */
+  /** The job's time limit and when it expires, as last reported while the job was running. */
   limit: { readonly ms: number; readonly atMs: number } | null = null;
-  /** Since when the queue shows it as completing. */
+  /** When the queue first showed the job as completing. */
   endingSinceMs: number | null = null;
-  /** Its workers have ended all they had begun, and wait for others to take over what they hold. */
+  /** Whether the workers have finished their tasks and are only waiting to hand over their results. */
   isDone = false;
-  /** Its workers had tasks when they were last seen, and have not retired in good order since. */
+  /** Whether the workers had tasks when last seen, and have not retired cleanly since. */
   hasWork = false;
-  /** The batch system takes its place away, and will start it again. */
+  /** Whether the batch system is preempting the job and will requeue it. */
   isPreempted = false;
-  /** Only in a detached run. */
+  /** Set only in a detached run. */
   mark: JobMark | null = null;
-  /** It waits for the end of the coordinator's job, and is not among those that are wanted. */
+  /** Whether the job waits for the coordinator's job to end. A standby does not count towards the target. */
   isStandby = false;
-  /** When what it is doing has to be over. */
+  /** The deadline of the current phase. */
   deadlineMs = Number.POSITIVE_INFINITY;
 
   constructor(id: number, submission: number, nowMs: number) {
@@ -224,7 +224,7 @@ export class Slot {
   }
 }
 
-/** `idle`: nobody asked for it, so that nothing may be lost by it. */
+/** Why a job is ending. `idle` comes from adaptive scaling and not from the user, so no work may be lost. */
 export type LeaveReason = "unwanted" | "idle" | "expired" | "failed";
 
 export function enter(slot: Slot, phase: Phase, nowMs: number): void {
@@ -233,26 +233,26 @@ export function enter(slot: Slot, phase: Phase, nowMs: number): void {
   slot.sinceMs = nowMs;
 }
 
-/** Counts towards what is wanted. */
+/** Whether a job is neither leaving nor a standby. */
 export const isLive = (slot: Slot): boolean =>
   slot.leaving === null &&
   !slot.isStandby &&
   slot.phase !== "draining" &&
   slot.phase !== "cancelling";
 
-/** Its workers end what they have begun, since there is no time for more; that may take long. */
+/** Whether a job near its time limit is only finishing its started tasks, which may take a long time. */
 export const isFinishing = (slot: Slot): boolean =>
   slot.phase === "draining" && slot.leaving === "expired" && slot.workers.length > 0;
 
-/** No other job has been asked for in its place. */
+/** Whether a job counts towards the target, so that it needs no replacement yet. */
 export const hasPlace = (slot: Slot): boolean =>
   !slot.expiring && (isLive(slot) || isFinishing(slot));
 
-/** It starts no more tasks, and is still running some. */
+/** Whether a job near its time limit starts no more tasks, but is still running some. */
 export const isBusyFinishing = (slot: Slot): boolean =>
   isFinishing(slot) && slot.hasWork && !slot.expiring;
 
-/** How many jobs should have a place now. A map replaces a job only if a call is left for the new one. */
+/** Returns how many jobs are needed now. A map replaces a job only if a call is left for the new one. */
 export function neededJobs(state: ReconcileState): number {
   const { servesMap, adapting, wantedJobs, slots, detached } = state;
   if (!servesMap || adapting === null) return wantedJobs;
@@ -273,12 +273,12 @@ export function runningJobs({ slots, limits }: ReconcileState, nowMs: number): s
   );
 }
 
-/** The name that its workers begin with, as their scripts make it. */
+/** Returns a job's name, which the job script also uses as the prefix of its workers' names. */
 export const slotName = ({ jobId, index }: JobRef): string => `${jobId}_${index ?? 0}`;
 
 type Slots = ReadonlyMap<number, Slot>;
 
-/** Without a copy of them all: this is done in every step. */
+/** Like `Array.some`, but without copying the slots, since it runs in every step. */
 export function someSlot(slots: Slots, test: (slot: Slot) => boolean): boolean {
   for (const slot of slots.values()) if (test(slot)) return true;
   return false;
@@ -313,49 +313,49 @@ export function reportOf(slot: Slot): JobReport {
   };
 }
 
-/** Every job that is wanted, waits, runs or leaves; then the last ones that are over. */
+/** Returns reports of the current jobs and of the most recently ended ones. */
 export function jobs(state: ReconcileState): { now: JobReport[]; past: readonly JobReport[] } {
   return { now: Array.from(state.slots.values(), reportOf), past: state.past };
 }
 
-/** What the batch system calls our jobs that are not over. */
+/** Returns the batch system's ids of our current jobs. */
 export function refs(state: ReconcileState): JobRef[] {
   return Array.from(state.slots.values()).flatMap(({ ref }) => ref ?? []);
 }
 
-/** Jobs may turn up in the queue that were asked for in vain, as it seemed. */
+/** Whether the jobs of an unanswered submission may still appear in the queue. */
 export const mayHaveStrays = ({ straysUntilMs }: ReconcileState, nowMs: number): boolean =>
   nowMs < straysUntilMs;
 
-/** Somebody waits for workers, or some are about to come or to go. */
+/** Whether a caller is waiting for workers, or workers are about to join or leave. */
 export function isExpecting(state: ReconcileState): boolean {
   if (state.waiters.length > 0) return true;
   return someSlot(state.slots, isUnsettled);
 }
 
-/** It is about to change, so it is worth looking at often. */
+/** Whether a job is expected to change state soon, and so should be polled often. */
 export const isUnsettled = (slot: Slot): boolean =>
   slot.phase !== "up" &&
   !isFinishing(slot) &&
   !isSuspended(slot.status) &&
   !(slot.isStandby && slot.phase === "queued");
 
-/** Some workers end what they have begun, and can be replaced when they have. */
+/** Whether any job is finishing its last tasks, after which it can be replaced. */
 export const isAnyFinishing = (state: ReconcileState): boolean =>
   someSlot(state.slots, isFinishing);
 
 export interface Adapting {
   readonly rules: AdaptRules;
-  /** The scheduler is asked again then; Infinity: it has not answered. */
+  /** When to request the scheduler's next target. Infinity while a request is pending. */
   askAtMs: number;
-  /** What it wished lately, in jobs, the newest last. */
+  /** The scheduler's recent targets in jobs, oldest first. */
   wishes: number[];
-  /** Its last wish before the bounds were applied. It leaves out the tasks of workers that are leaving. */
+  /** The latest target before the bounds were applied. It excludes the tasks of retiring workers. */
   unbounded: number;
   grewMs: number;
-  /** Since then fewer jobs are wished for than there are, and at most so many. */
+  /** Set while the target is below the current size: since when, and the highest target in that time. */
   surplus: { sinceMs: number; most: number } | null;
-  /** It was asked who may go, and has not answered. */
+  /** Whether we are waiting for the scheduler to choose workers to retire. */
   asksWhoGoes: boolean;
 }
 
@@ -371,7 +371,7 @@ export function registered(state: ReconcileState): number {
   return count;
 }
 
-/** Sets how many jobs there are to be, and tells of a change. */
+/** Sets the target number of jobs, and notifies listeners if it has changed. */
 export function want({ state, out }: Turn, jobs: number, cause: "scale" | "adapt"): void {
   const before = state.wantedJobs;
   if (jobs === before) return;

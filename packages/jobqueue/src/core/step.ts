@@ -1,5 +1,13 @@
-// The reconcile loop's one function: notes what happened, then compares what is wanted with what
-// there is, once per batch of events. It decides; commands and rpcs are the shell's.
+// The entry point of the job-queue core. A step applies a batch of events, compares the target with the
+// existing jobs, and puts the necessary commands and requests in the outbox.
+//
+// - Every worker job has a slot, from before its submit command runs until the job has ended.
+// - After an unanswered submission, nothing is submitted until the queue has been polled.
+// - Nothing is submitted while the cluster is closing or detaching.
+//
+// For example, `scale` to 2 jobs creates two `submitting` slots and one submission. The event `submitted`
+// makes them `queued` and answers the request. A slot becomes `starting` when `polled` shows its job as
+// running, and `up` when `workers` lists all its workers.
 
 import { assertNever } from "@acme/protocol";
 import { askWish, beginAdapting, whoGoes, wished } from "./adapt.js";
@@ -30,7 +38,7 @@ export function step(
   }
   if (state.detached !== null) tellDemand(turn, state.detached);
   answerWaiters(turn);
-  // Looking at every job for it is worth while only after a change.
+  // The forecast scans all jobs, so compute it only after a change.
   if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
     tellForecast(turn);
   endDetaching(turn);
@@ -153,7 +161,7 @@ function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close)
   refuseAll(turn);
   for (const slot of state.slots.values()) {
     if (slot.phase === "cancelling") continue;
-    // Those that leave already may wait for somebody to hand over to.
+    // Drain already draining jobs again, so that they stop waiting for a worker to take their results.
     if (drains && slot.workers.length > 0 && (slot.phase === "up" || slot.phase === "draining"))
       drain(turn, slot, "unwanted");
     else if (stopsWorkers && endsByItself(state, slot)) awaitExit(turn, slot);
@@ -173,7 +181,7 @@ function refuseAll({ state, out }: Turn): void {
 
 function endClosing({ state, out }: Turn): void {
   if (state.closing === null || state.slots.size > 0) return;
-  // Others may be there as well: the queue says so, if it answers.
+  // An unanswered submission may have created jobs. Wait for a poll to find them, unless polls are failing.
   if (state.doubtMs !== null && state.pollFailures === 0) return;
   out.replies.push({ requestId: state.closing, type: "done" });
   out.finished = true;
@@ -186,11 +194,11 @@ function adopt(turn: Turn, jobs: number, found: readonly AdoptedJob[]): void {
     Object.assign(take(turn, ref), { mark, isStandby });
   }
   state.nextSubmission += 1;
-  // What the queue says of them is needed before anything is decided.
+  // Poll at once, because decisions depend on the state of the adopted jobs.
   state.pollAtMs = nowMs;
 }
 
-/** From now on nothing is begun. */
+/** Stops scaling in preparation for detaching. */
 function beginDetaching({ state, out }: Turn, requestId: RequestId): void {
   if (state.closing === null && state.detaching === null) {
     state.detaching = requestId;
@@ -202,7 +210,7 @@ function beginDetaching({ state, out }: Turn, requestId: RequestId): void {
 
 const underWay = new Set<Phase>(["submitting", "draining", "cancelling"]);
 
-/** Answered once, when nothing is under way any more. */
+/** Answers the detach request once no job is being submitted, drained or cancelled. */
 function endDetaching({ state, out }: Turn): void {
   const requestId = state.detaching;
   if (requestId === null || state.hasDetached) return;

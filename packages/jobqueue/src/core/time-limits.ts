@@ -11,17 +11,17 @@ import { isFinishing, isLive, type Slot, type Turn } from "./state.js";
 export function replaceExpiring(turn: Turn): void {
   const { state } = turn;
   if (state.closing !== null || state.detaching !== null) return;
-  // A task that is cut off loses its work, and may have to wait in the queue again.
+  // Use a safety margin, since a task that hits the time limit loses its work and may have to queue again.
   const margin = hasJobForEachTask(state) ? state.limits.safeTasks : 1;
   for (const slot of state.slots.values()) {
     if (slot.status?.state === "ending") {
-      // Whatever ends it, another one can be on its way, unless it may come back itself.
+      // Replace a job that is ending for any reason, unless the batch system may requeue it.
       const wasThere = slot.phase === "up" || slot.phase === "silent";
       slot.expiring = slot.phase === "draining" || (wasThere && !state.requeues);
       continue;
     }
-    // A preempted job comes back under its own name if its workers stay until they are told. The end time of a
-    // suspended job means nothing until it is resumed.
+    // Do not drain a preempted job: it is requeued under the same id only if its workers stay until they
+    // are signalled. The end time of a suspended job is meaningless until it is resumed.
     if (slot.isPreempted || isSuspended(slot.status)) continue;
     if (isUp(slot) && slot.workers.some(isWarned)) drain(turn, slot, "expired");
     if (isUp(slot) || isFinishing(slot)) watchLimit(turn, slot, margin);
@@ -45,7 +45,7 @@ function watchLimit(turn: Turn, slot: Slot, margin: number): void {
   slot.expiring = expiring;
   if (!isUp(slot)) return;
   const lastMs = endMs - leads.drainMs;
-  // Who has just come gets something to do first.
+  // Give workers that have just connected a chance to receive tasks first.
   const settledMs = slot.sinceMs + state.limits.settleMs;
   const drainMs = Math.min(lastMs, Math.max(lastMs - leads.taskMs, settledMs));
   if (nowMs >= drainMs) drain(turn, slot, "expired");
@@ -53,21 +53,21 @@ function watchLimit(turn: Turn, slot: Slot, margin: number): void {
 }
 
 interface Leads {
-  /** Before a job's end another one is asked for. */
+  /** How long before a job's time limit its replacement is submitted. */
   readonly replaceMs: number;
-  /** Before it its workers leave. */
+  /** How long before the time limit the workers are retired. */
   readonly drainMs: number;
-  /** So much earlier, because whatever they would begin then could not be finished. */
+  /** How much earlier still they are retired, because a task started later could not finish. */
   readonly taskMs: number;
 }
 
 function leadsOf(turn: Turn, totalMs: number, margin: number): Leads {
   const { limits, nextTaskMs } = turn.state;
-  // Of a very short job the leads may not be all.
+  // Shorten the lead times for a very short job, so that they do not use up all its time.
   const replaceMs = Math.min(limits.replaceLeadMs, totalMs / 2);
   const drainMs = Math.min(limits.drainLeadMs, totalMs / 3);
   if (nextTaskMs < totalMs - drainMs) return { replaceMs, drainMs, taskMs: margin * nextTaskMs };
-  // What takes longer than any job may run is tried all the same.
+  // Tasks that seem too long for any job are attempted anyway.
   warnOfLength(turn, totalMs);
   return { replaceMs, drainMs, taskMs: 0 };
 }

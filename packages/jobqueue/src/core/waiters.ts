@@ -1,5 +1,5 @@
-// Who waits for workers: answered when there are enough, or as soon as it is plain that there
-// will not be. Those who wait elsewhere hear the same from the scheduler.
+// Answers requests that wait for workers, either when enough have connected or as soon as that becomes
+// impossible. Also sends a forecast to the scheduler for clients that wait there.
 import type { Forecast, RequestId } from "./outbox.js";
 import { type ReconcileState, registered, slotName, type Turn, type Waiter } from "./state.js";
 
@@ -20,21 +20,21 @@ export function answerWaiters(turn: Turn): void {
   });
 }
 
-/** Why this many workers will never be here; null: they may still come. */
+/** Returns why a wait has failed, or null if the workers may still arrive. */
 function verdict({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: number) {
   const counted = `${here} of ${workers} workers are connected`;
-  // What the jobs said is worth waiting for: reading it takes no time.
+  // Wait for the failed jobs' output, which is quick to read and improves the message.
   if (state.isBroken && state.tails.size > 0 && nowMs < deadlineMs) return null;
   const obstacle = obstacleOf(state);
   if (obstacle !== null && obstacle.possible < workers) return `${counted}, and ${obstacle.why}`;
   if (nowMs < deadlineMs) return null;
   const failure = state.failures.at(-1);
-  // Those that wait or start now say nothing of why those before them are not here.
+  // Mention the last failure, since the state of the current jobs does not explain what went wrong earlier.
   const before = failure === undefined ? "" : ` Before, ${failure.text}`;
   return `${counted} after the timeout. ${waitingFor(state)}${before}`;
 }
 
-/** What keeps jobs from ever running, and how many workers there can be all the same. */
+/** Returns why some jobs can never run and how many workers are still possible, or null if all can run. */
 function obstacleOf(state: ReconcileState): { possible: number; why: string } | null {
   if (state.isBroken) {
     const last = state.failures.at(-1)?.text ?? "jobs fail";
@@ -51,7 +51,7 @@ function obstacleOf(state: ReconcileState): { possible: number; why: string } | 
   };
 }
 
-/** Tells the scheduler what has changed of this. */
+/** Sends the forecast to the scheduler if it has changed. */
 export function tellForecast({ state, out }: Turn): void {
   const forecast = forecastOf(state);
   const { coming, why, never } = state.forecast ?? {};

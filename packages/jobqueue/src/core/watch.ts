@@ -1,5 +1,6 @@
-// Deadlines of single slots: workers that never come, that fall silent, that do not leave; and jobs
-// that do not go away.
+// Moves each job through its phases, based on reports from the batch system and the scheduler. Also
+// enforces the deadlines for workers to connect, reconnect and retire, and for cancelled jobs to leave the
+// queue.
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
@@ -34,16 +35,16 @@ function overdue(turn: Turn, slot: Slot): void {
       cancel(turn, slot, "failed");
       return;
     case "silent":
-      // Not a failure of the job: its node, or the network, is gone.
+      // Do not count this as a job failure, since the node or the network is probably at fault.
       turn.out.log.push({
         level: "warn",
         text: `job ${name} stopped responding and is being replaced`,
       });
-      // Those of its workers that are still there hand over first.
+      // Let any remaining workers hand over their results first.
       drain(turn, slot, "failed");
       return;
     case "draining":
-      // Its workers may hold what nobody else has: if they are there, they are asked once more.
+      // The workers may hold the only copies of results, so ask them to retire again instead of cancelling.
       if (slot.leaving === "idle" || mayOverrun(turn, slot))
         drain(turn, slot, slot.leaving ?? "idle");
       else cancel(turn, slot, slot.leaving ?? "unwanted");
@@ -67,7 +68,7 @@ function mayOverrun({ state }: Turn, slot: Slot): boolean {
   return slot.leaving === "expired" || (state.servesMap && slot.leaving === "unwanted");
 }
 
-/** The workers have left, or nobody could be asked. */
+/** Handles the result of a request to retire a job's workers. */
 export function retired(turn: Turn, id: number, ok: boolean, isLost = false): void {
   const { state, nowMs } = turn;
   const slot = state.slots.get(id);
@@ -89,7 +90,7 @@ export function retired(turn: Turn, id: number, ok: boolean, isLost = false): vo
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
 
-/** Nobody can take what its workers hold. */
+/** Returns a job to service, because no other worker can take its results. */
 function stay({ state, nowMs, touched }: Turn, slot: Slot): void {
   slot.leaving = null;
   enter(slot, "up", nowMs);
@@ -100,8 +101,8 @@ function stay({ state, nowMs, touched }: Turn, slot: Slot): void {
   state.adapting.grewMs = nowMs;
 }
 
-// How a slot goes on with what the batch system says of its job, and how it ends. Whether it is
-// replaced follows from what is wanted, elsewhere.
+// Updates a slot from the batch system's status of its job. grow.ts decides whether an ended job is
+// replaced.
 
 export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
   if (said.state === "ended" && said.outcome === null) {
@@ -127,7 +128,7 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
     enter(slot, slot.workers.length > 0 ? "up" : "starting", turn.nowMs);
     slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
   }
-  // Requeued: preempted, or its node failed. It keeps its name and waits again.
+  // The job was requeued after preemption or a node failure. It keeps its id and is pending again.
   const waits = status.state === "pending" || status.state === "held";
   if (waits && (slot.phase === "starting" || slot.phase === "up" || slot.phase === "silent")) {
     enter(slot, "queued", turn.nowMs);
@@ -137,7 +138,7 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
   }
 }
 
-/** A request that was possible keeps waiting when a limit is lowered, as a job array would. */
+/** Keeps a previously valid request pending when a limit is lowered, just as a job array would stay pending. */
 function withPatience({ state }: Turn, status: JobStatus): JobStatus {
   if (state.wasPossible && isBlocked(status)) return { ...status, isHopeless: false };
   // A pending job without a reason has not been examined yet.
@@ -157,7 +158,7 @@ function noteTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: Job
     slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
 }
 
-/** Where the queue does not say when a job ends, it is as was asked for. */
+/** Derives a running job's end time from the requested walltime, if the queue reports none. */
 function withEnd(status: JobStatus, walltimeMs: number | null): JobStatus {
   const { state, startMs, endMs } = status;
   if (endMs !== null || startMs === null || walltimeMs === null || state !== "running")
@@ -165,15 +166,15 @@ function withEnd(status: JobStatus, walltimeMs: number | null): JobStatus {
   return { ...status, endMs: startMs + walltimeMs };
 }
 
-/** The same where nobody tells: what time it has left is shorter than it was. */
+/** Detects an unreported preemption by the job's end time moving earlier. */
 function endsEarlier(before: JobStatus | null, { startMs, endMs, limitMs }: JobStatus): boolean {
   if (before === null || endMs === null || before.startMs !== startMs) return false;
-  // A time limit that was lowered is no preemption.
+  // A lowered time limit is not a preemption.
   if (limitMs !== before.limitMs) return false;
   return before.state === "running" && endMs < (before.endMs ?? Number.POSITIVE_INFINITY);
 }
 
-/** The batch system does not know it any more, or not how it ended. */
+/** Handles a job that has disappeared from the queue, or has ended without a reported outcome. */
 export function vanished(turn: Turn, slot: Slot): void {
   const { status } = slot;
   const wasRunning = status?.state === "running" && !isSuspended(status);
@@ -181,10 +182,10 @@ export function vanished(turn: Turn, slot: Slot): void {
   over(turn, slot, status === null ? null : (status.outcome ?? (isTimeUp ? "timeout" : "lost")));
 }
 
-/** These end jobs without a fault of the job. */
+/** Outcomes that are not the job's fault. */
 const innocent = new Set<BatchOutcome | "lost" | null>(["timeout", "preempted", "node-failed"]);
 
-/** Where jobs that are over vanish, those that fail at once are known by having had no workers. */
+/** Whether an ending is excused. A lost or out-of-memory job is a failure only if its workers never connected. */
 const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
   innocent.has(outcome) ||
   ((outcome === "lost" || outcome === "out-of-memory") &&
@@ -195,7 +196,7 @@ const atTimeLimit =
   "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
   "needs a longer walltime";
 
-/** Not every batch system names the time limit as the cause. */
+/** Whether a job hit its time limit. Also checks the time, since not all batch systems report the cause. */
 function isTimedOut(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {
   if (outcome === "timeout") return true;
   if (slot.leaving !== "expired" || innocent.has(outcome) || slot.limit === null) return false;
@@ -253,8 +254,7 @@ function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): 
   return `${outcome ?? "unknown to the queue"}${why}${exit}${when}`;
 }
 
-// What the scheduler says of the workers, slot by slot.
-// Must not know how it was asked.
+// Updates each slot from the scheduler's list of workers.
 
 export function sawWorkers(
   turn: Turn,
@@ -309,7 +309,7 @@ function noteWorkers({ state, nowMs }: Turn, slot: Slot): void {
       if (complete) return;
       enter(slot, "silent", nowMs);
       slot.deadlineMs = nowMs + state.limits.silentMs;
-      // The queue may know why.
+      // Poll soon, since the queue may show why the workers disconnected.
       state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
       return;
     default:

@@ -1,5 +1,5 @@
-// What a process of a detached run concludes from the records of its jobs and the answer of the queue.
-// Pure: reads no file and runs no command.
+// Pure functions that combine a detached run's job records with the queue listing, to find which jobs
+// belong to the run and what state they are in.
 import type { JobKeeper, RunJob } from "@acme/client";
 import {
   type AdoptedJob,
@@ -14,22 +14,25 @@ import type { RecordedJob } from "./job-records.js";
 
 export const workersTag = (cluster: string): string => `acme:${cluster}`;
 
-/** Differs from the workers' tag, so that a job without a worker is not taken for one that has lost it. */
+/** The tag of coordinator-only jobs. With the workers' tag, they would look like jobs that lost their workers. */
 export const candidateTag = (run: string): string => `acme-coordinator:${run}`;
 
-/** How one cluster goes on from where earlier processes have left it. */
+/** The state that a cluster inherits from earlier processes. */
 export interface Takeover {
   readonly detached: DetachedOptions;
   readonly found: readonly AdoptedJob[];
-  /** Jobs whose workers may be in the middle of calls, and are looking for the new scheduler. */
+  /** Jobs whose workers may be running calls, and are expected to reconnect to the new scheduler. */
   readonly returning: readonly string[];
-  /** Those jobs, and others in which calls may be running: suspended and completing ones, and the predecessor's. */
+  /** All jobs that may be running calls: `returning`, suspended and completing jobs, and the predecessor's job. */
   readonly running: readonly string[];
 }
 
 /**
- * @param records - of all jobs of the run
- * @param statuses - undefined if the queue does not answer: every recorded job may still be there
+ * Works out which jobs a cluster inherits.
+ *
+ * @param records - the records of all jobs of the run
+ * @param statuses - undefined if the queue did not answer, in which case all recorded jobs are assumed to
+ *   exist
  */
 export function takeoverOf(
   cluster: string,
@@ -81,7 +84,7 @@ export function takeoverOf(
   };
 }
 
-/** Whether a job of this cluster runs or has run. A cancelled one may never have left the queue. */
+/** Whether any job of this cluster has started. Cancelled jobs do not count, as they may never have run. */
 export function hasAnyStarted(
   cluster: string,
   records: readonly RecordedJob[],
@@ -118,21 +121,21 @@ const states = {
 /** Some batch systems report a job that they have killed at its time limit as failed, or give no outcome. */
 const mayBeTimeout: readonly JobStatus["outcome"][] = ["timeout", "failed", null];
 
-/** What is known of a run's jobs besides their states. */
+/** A run's records of the jobs that it has submitted and cancelled. */
 export interface RunRecords {
   readonly run: string;
   readonly jobs: ReadonlyMap<string, RecordedJob>;
   readonly cancelled: ReadonlySet<string>;
 }
 
-/** @returns undefined if it is no job of this run */
+/** Converts a queue status to a `RunJob`. Returns undefined if the job does not belong to this run. */
 export function runJobOf(
   status: JobStatus,
   { run, jobs, cancelled }: RunRecords,
 ): RunJob | undefined {
   const name = slotName(status.ref);
   const record = jobs.get(name);
-  // A job has only its tag if the process was killed while submitting it, or got no answer.
+  // A job has a tag but no record if the submitting process was killed or got no answer.
   const tag = record?.tag ?? status.comment;
   if (!tag.includes(run)) return undefined;
   const hasWorker = tag !== candidateTag(run);

@@ -1,5 +1,5 @@
-// What a detached run records of its clusters and jobs in its private folder. Each submission has a file of its
-// own: several machines write there, and appending to one file is not safe on NFS.
+// Records a detached run's clusters and jobs in its private folder. Each submission gets its own file,
+// because several machines write there and appending to one file is not safe on NFS.
 
 import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
@@ -10,16 +10,16 @@ import type { JobQueueOptions } from "../cluster-options.js";
 import { type JobMark, slotName } from "../core/index.js";
 import type { JobRef } from "../drivers/driver.js";
 
-/** Version 0.2.0 has written only `ref` and `tag`. */
+/** The record of a submitted job. Version 0.2.0 wrote only `ref` and `tag`. */
 export interface RecordedJob {
   readonly ref: JobRef;
-  /** What marks it in the queue. */
+  /** The tag that identifies the job in the queue. */
   readonly tag: string;
   readonly mark?: JobMark | undefined;
   readonly mayCoordinate?: boolean | undefined;
-  /** The job whose end it waits for. */
+  /** For a standby job, the name of the job that it waits for. */
   readonly after?: string | undefined;
-  /** It was submitted on a compute node. */
+  /** Whether the job was submitted from a compute node. */
   readonly isFromJob?: boolean | undefined;
 }
 
@@ -34,22 +34,22 @@ export function recordJobs(
   write(folder, `jobs-${slotName(refs[0])}`, jobs);
 }
 
-/** None once the run has ended and its folder is gone. */
+/** Reads all job records. Returns an empty list once the run has ended and its folder is removed. */
 export const recordedJobs = (folder: string): RecordedJob[] => readAll(folder, "jobs-");
 
-/** So that nobody takes these jobs for ones that the user has cancelled. */
+/** Records that the run itself cancelled these jobs, to distinguish them from jobs that the user cancelled. */
 export function recordCancelled(folder: string, refs: readonly JobRef[]): void {
   if (refs[0] !== undefined) write(folder, `cancelled-${slotName(refs[0])}`, refs.map(slotName));
 }
 
 export const cancelledByRun = (folder: string): string[] => readAll(folder, "cancelled-");
 
-/** Records that the time or the dependency for which the run's first jobs waited has come. */
+/** Records that the begin time or dependency of the run's first jobs has been met. */
 export const recordStart = (folder: string): void => write(folder, "started", [true]);
 
 export const isStartRecorded = (folder: string): boolean => readAll(folder, "started").length > 0;
 
-/** Every later process starts the cluster from these, and so submits the same jobs without asking the site. */
+/** Records a cluster's options, so that later processes submit identical jobs without querying the partitions. */
 export function recordOptions({ folder, name }: KeptCluster, options: JobQueueOptions): void {
   const { scheduler: _, ...plain } = options;
   write(folder, `cluster-${name}`, plain);

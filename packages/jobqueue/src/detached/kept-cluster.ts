@@ -1,5 +1,5 @@
-// Starts a cluster of a detached run again, from the options that its first start has recorded. The site is not
-// asked for its partitions: a compute node may get no answer, and the jobs must stay alike.
+// Restarts a cluster of a detached run from the options recorded at its first start. The partitions are not
+// queried again, because that may fail on a compute node, and all jobs must stay identical.
 import type { KeptCluster, ProvideOptions } from "@acme/client";
 import { clusterClasses } from "../attach-cluster.js";
 import type { JobQueueOptions } from "../cluster-options.js";
@@ -20,7 +20,7 @@ export function startRecorded(
 export const isRecorded = ({ kept }: ProvideOptions): boolean =>
   kept !== undefined && recordedOptions(kept) !== undefined;
 
-/** For a coordinator. It takes over the jobs that are there; more are submitted once it has sent calls. */
+/** Restarts a cluster for a new coordinator and adopts its jobs. More are submitted once calls have been sent. */
 export async function continueCluster(
   system: KeptSystem,
   { kept, isOneOfSeveral, signal }: ProvideOptions,
@@ -28,7 +28,8 @@ export async function continueCluster(
   const run = kept as KeptCluster;
   const cluster = await startRecorded(system, run, recordedOptions(run) ?? {});
   const { ownJob, runName } = run.keeper ?? {};
-  // A job must never wait for another. Elsewhere the first worker shows whether nodes see the run folder.
+  // A coordinator inside a job must never wait for another job. Other coordinators wait for the first
+  // worker, which shows whether the nodes can see the run folder.
   if (ownJob !== undefined || run.name !== runName || isOneOfSeveral) return cluster;
   try {
     if (cluster.nWorkers === 0) await cluster.scale(1);

@@ -1,5 +1,5 @@
-// What a cluster of a detached run has in place of a watchdog: records of its jobs, and the jobs that earlier
-// processes have left. Submits nothing.
+// The cluster parts that are specific to a detached run. Instead of a watchdog, such a cluster keeps
+// records of its jobs, and adopts the jobs of earlier processes.
 import type { JobKeeper, KeptCluster } from "@acme/client";
 import { shellQuote } from "@acme/runtime/text";
 import type { KeptParts } from "../cluster-parts.js";
@@ -16,7 +16,7 @@ import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
 
 const nothing = () => {};
 
-/** These jobs are to outlive the process that submits them. */
+/** A watchdog that does nothing, since these jobs must outlive the process that submits them. */
 export const noWatchdog: JobWatch = {
   submitted: nothing,
   submitting: nothing,
@@ -25,7 +25,7 @@ export const noWatchdog: JobWatch = {
   takeOver: nothing,
 };
 
-/** Of a process that only submits. It writes no contact file, so workers wait for the first coordinator. */
+/** A stub for a process that only submits jobs. Without a contact file, workers wait for the first coordinator. */
 export const noScheduler = (): HeldScheduler => ({
   place: "elsewhere",
   address: "",
@@ -37,14 +37,14 @@ export const noScheduler = (): HeldScheduler => ({
   release: async () => {},
 });
 
-/** Its workers finish their calls when the scheduler goes, and outwait the timeout of a silent coordinator. */
+/** Makes workers finish their calls if the scheduler is lost, and wait until a dead coordinator is replaced. */
 export const keptJob = (job: ResolvedJob): ResolvedJob => ({
   ...job,
   workerExtraArgs: [...job.workerExtraArgs, "--finish-tasks"],
   deathTimeoutMs: Math.max(job.deathTimeoutMs, shellLimits.nextCoordinatorMs),
 });
 
-/** The start of the line that runs a job's launcher; the command of its worker may follow. */
+/** Returns the command that runs a job's launcher. The worker command may be appended to it. */
 export const launcherCommand = (
   launcher: readonly string[],
   { nodePath }: ResolvedJob,
@@ -58,7 +58,7 @@ interface KeptQueue {
   readonly startGate?: StartGate | undefined;
 }
 
-/** @param scriptWith - the script of its jobs, with further directives */
+/** @param scriptWith - builds the cluster's job script with additional directives */
 export async function keptParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
@@ -68,7 +68,7 @@ export async function keptParts(
   const records = recordedJobs(folder);
   const refs = records.map(({ ref }) => ref);
   const asked = records.length === 0 ? Promise.resolve([]) : poll.ask(refs);
-  // A coordinator must work with the jobs that are there even where nodes cannot ask the queue.
+  // A coordinator must be able to use the existing jobs even if compute nodes cannot query the queue.
   const statuses = await (keeper.coordinates ? asked.catch(() => undefined) : asked);
   const takeover = takeoverOf(name, keeper, records, statuses);
   if (keeper.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? [])) startGate?.open();

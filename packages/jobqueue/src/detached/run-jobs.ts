@@ -1,5 +1,4 @@
-// The batch system as a detached run sees it: lists all its jobs, submits those that are missing, and cancels
-// them. When that is done is decided by the client package.
+// Lists, submits and cancels the batch jobs of a detached run, on behalf of the client package.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { CandidateJob, JobKeeper, KeptCluster, RunJob, RunJobs } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
@@ -31,7 +30,7 @@ export class BatchRunJobs implements RunJobs {
   readonly #system: KeptSystem;
   readonly #run: KeptCluster;
   readonly #commands = new Commands();
-  /** Remembered, since the records go when the run ends, and its last job a moment later. */
+  /** A cache of the job records, because their files are removed shortly before the run's last job ends. */
   readonly #known = new Map<string, RecordedJob>();
 
   constructor(system: KeptSystem, run: KeptCluster) {
@@ -105,7 +104,7 @@ export class BatchRunJobs implements RunJobs {
       }
       const refs = left.map(({ status }) => status.ref);
       recordCancelled(this.#run.folder, refs);
-      // Whether it worked is seen in the queue.
+      // Ignore errors, since the next poll shows whether the jobs were cancelled.
       for (const command of driver.cancel(refs)) await this.#commands.run(command).catch(() => {});
       if (left.some(({ job }) => job.state === "running")) await sleep(shellLimits.schedulerPollMs);
     }

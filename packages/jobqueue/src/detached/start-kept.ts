@@ -1,5 +1,5 @@
-// The first steps of a cluster of a detached run: a new one submits its jobs and records its options, and a
-// coordinator waits for the workers of its predecessor.
+// Starts a cluster of a detached run. A new cluster submits its jobs and records its options. A coordinator
+// that takes over waits for its predecessor's workers to reconnect.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeptCluster } from "@acme/client";
 import type { JobQueueOptions } from "../cluster-options.js";
@@ -12,7 +12,7 @@ import { shellLimits } from "../shell/limits.js";
 import { QueuePoll } from "../shell/queue-poll.js";
 import { recordedOptions, recordOptions } from "./job-records.js";
 
-/** @throws SubmitError, WorkersNotStartedError if the queue does not take its first jobs, or never runs them */
+/** @throws SubmitError if the first jobs are rejected; WorkersNotStartedError if they can never run */
 export async function startKept(
   cluster: JobQueueCluster,
   parts: ClusterParts,
@@ -26,8 +26,8 @@ export async function startKept(
     await refuseHopeless(cluster, parts);
     recordOptions(run, options);
   }
-  // Until they are back, the calls that they run would be started again elsewhere.
-  // The calls of the other running jobs are reserved for them, which needs the first answer of the queue.
+  // Wait for returning workers, or their running calls would be started again elsewhere. Also wait for the
+  // first poll, which is needed to reserve the calls of the other running jobs.
   const isAwaited = ({ name, phase, workers, batchState }: JobReport) =>
     phase !== "over" &&
     workers === 0 &&
@@ -43,10 +43,10 @@ async function refuseHopeless(cluster: JobQueueCluster, parts: ClusterParts): Pr
   const refs = cluster.jobs().flatMap(({ ref }) => ref ?? []);
   const names = new Set(refs.map(slotName));
   const poll = new QueuePoll(parts.driver, parts.commands);
-  // Without an answer the jobs stay, and the state of the run tells what they wait for.
+  // If the poll fails, keep the jobs. The run's status will show why they are pending.
   const ask = async () =>
     (await poll.ask(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
-  // This is the only time at which such a request fails, and SLURM may take a moment to examine a new job.
+  // Give SLURM time to examine the new jobs, since this is the only chance to reject an impossible request.
   const untilMs =
     performance.now() + (parts.driver.system === "slurm" ? shellLimits.examinedMs : 0);
   const isUnexamined = ({ state, reason }: JobStatus) => state === "pending" && reason === "";

@@ -1,10 +1,11 @@
-// Adds the option that names an account to a refusal that may be due to its absence. Batch systems and
-// sites say so in their own terms, and SLURM often names only a limit of the user's default account.
+// Suggests the account option when a submission may have been rejected for lack of an account. Each batch
+// system and site words this differently, and SLURM often mentions only a limit of the user's default
+// account.
 import type { BatchDriver, BatchSystem, Command } from "./driver.js";
 
-/** Sites that require an account give users a default one that may submit no job. */
+/** Sites that require an account often give users a default account that cannot submit jobs. */
 const defaultAccountLimit = /\bAssoc(?:Max|Grp)SubmitJobs?Limit/;
-/** Not `accounting`, which is in each of SLURM's refusals for a limit. */
+/** Does not match plain `accounting`, which appears in all of SLURM's messages about limits. */
 const ofAccount = /\b(?:accounts?|project|accounting.group)\b/i;
 
 /** These systems charge jobs to projects, and have no accounts. */
@@ -15,7 +16,7 @@ const projectOptions: Readonly<Partial<Record<BatchSystem, string>>> = {
 
 const accountDirective = /(?:^|\s)(?:-A|-P|--acc|--project|accounting_group)/;
 
-/** Undefined if the complaint has nothing to do with accounts. */
+/** Returns advice for an error message about accounts, and undefined for any other message. */
 function accountAdvice(complaint: string, system: BatchSystem): string | undefined {
   const option = `name one with ${projectOptions[system] ?? "--account (the option account in a program)"}`;
   if (defaultAccountLimit.test(complaint)) {

@@ -1,9 +1,9 @@
-// What a batch system is to the rest: how to write a script for it, what to run to submit, cancel
-// and ask, and what its answers mean. To add a system, write one file with this interface and
-// enter it in drivers.ts. A driver runs nothing and knows no clock.
+// The interface to a batch system: its job script, its commands to submit, cancel and poll, and how to
+// parse their output. Drivers are pure functions. To add a system, implement `BatchDriver` and register it
+// in drivers.ts.
 import type { ResolvedJob } from "../options/job-options.js";
 
-/** By dask-jobqueue's names, under which sites keep their settings. */
+/** The supported batch systems. The names are dask-jobqueue's, so that existing site settings apply. */
 export type BatchSystem =
   | "slurm"
   | "pbs"
@@ -12,41 +12,41 @@ export type BatchSystem =
   | "moab"
   | "htcondor"
   | "oar"
-  /** Not dask-jobqueue's: jobs are tasks of a Spark application. */
+  /** Jobs are tasks of a Spark application. dask-jobqueue has no equivalent. */
   | "spark"
-  /** No batch system: jobs are processes of this machine. */
+  /** Jobs are local processes, without any batch system. */
   | "local";
 
 /** One element of a job array, or a job of its own (`index` null). */
 export interface JobRef {
   readonly jobId: string;
   readonly index: number | null;
-  /** Where one system has many of them: which one has it. Undefined: that of this machine. */
+  /** The job's cluster at a multi-cluster site. Undefined for this machine's cluster. */
   readonly cluster?: string | undefined;
 }
 
-/** A command as the shell of this package runs it: no shell in between. */
+/** A command to execute directly, without a Unix shell. */
 export interface Command {
   readonly argv: readonly string[];
   readonly stdin?: string | undefined;
   /** Text of a file whose path is added as the last argument. */
   readonly file?: string | undefined;
-  /** Variables of this process that it must not see; `SQUEUE_*` stands for all that begin so. */
+  /** Environment variables to remove. A pattern such as `SQUEUE_*` matches a prefix. */
   readonly unset?: readonly string[] | undefined;
-  /** Lines of complaint after which the output counts all the same: a job is gone already. */
+  /** Matches error lines that do not count as failure, such as those about a job that has already ended. */
   readonly forgives?: RegExp | undefined;
-  /** Where the jobs go that inherit its environment; undefined: it starts none. */
+  /** Where the command starts jobs, which inherit its environment. Undefined if it starts none. */
   readonly submitsTo?: "queue" | "this-machine" | undefined;
-  /** Called when its turn has come; it does not run if this throws. */
+  /** Called just before the command runs. Throwing prevents it from running. */
   readonly onStart?: (() => void) | undefined;
-  /** What follows from a failure that will not pass by itself, given all that the command printed. */
+  /** Called with the command's output after a permanent failure, to suggest an alternative or advice. */
   readonly onRefusal?: ((complaint: string) => AfterRefusal) | undefined;
 }
 
-/** A command that asks for the same in another form, or else what the user could do. */
+/** The response to a rejected command: an equivalent command to try instead, or advice for the user. */
 export interface AfterRefusal {
   readonly instead?: Command | undefined;
-  /** What the user should know of that other form. */
+  /** A warning to show when `instead` is used. */
   readonly warning?: string | undefined;
   readonly advice?: string | undefined;
 }
@@ -57,8 +57,8 @@ export interface SubmitCommand extends Command {
 }
 
 /**
- * What the batch system says of a job. `ended` covers every way to be over; why is in `outcome`.
- * `ending` may come back: a job being requeued looks like one that is completing.
+ * A job's state in the batch system. `ended` covers all final states, and `outcome` gives the cause.
+ * `ending` is not final, because a job that is being requeued looks like one that is completing.
  */
 export type BatchState = "pending" | "held" | "starting" | "running" | "ending" | "ended";
 
@@ -68,32 +68,32 @@ export type BatchOutcome =
 export interface JobStatus {
   readonly ref: JobRef;
   readonly state: BatchState;
-  /** Null: it is not over, or the system does not say how it ended. */
+  /** Null if the job has not ended, or the batch system does not report how it ended. */
   readonly outcome: BatchOutcome | null;
   /** The system's own word for the state, such as `PENDING`. */
   readonly word: string;
-  /** Why it waits or why it ended: the system's word, and advice where the request must change. */
+  /** The batch system's reason why the job is pending or has ended, with advice if the request must change. */
   readonly reason: string;
-  /** It cannot start unless its request or the configuration of the cluster changes; see `isBlocked`. */
+  /** Whether the job cannot start unless its request or the site's configuration changes; see `isBlocked`. */
   readonly isHopeless: boolean;
-  /** It runs, and has been told to make room for another job; false also where nobody tells. */
+  /** Whether the running job is being preempted. Always false if the batch system does not report this. */
   readonly isPreempted: boolean;
   readonly exitCode: number | null;
   readonly signal: number | null;
   readonly nodes: string;
-  /** When it started, or is expected to. */
+  /** The job's actual or expected start time. */
   readonly startMs: number | null;
-  /** When it reaches its time limit, or when it ended. An extension or a suspension moves this. */
+  /** When the job ended or will reach its time limit. Extending or suspending the job changes this. */
   readonly endMs: number | null;
   /** Its current time limit, if the batch system reports one. */
   readonly limitMs?: number | undefined;
-  /** How often the system started it again. */
+  /** How many times the job was requeued. */
   readonly restarts: number;
-  /** The tag of the cluster that it belongs to; empty if the system keeps none. */
+  /** The tag of the job's cluster. Empty if the batch system stores no comments. */
   readonly comment: string;
 }
 
-/** What a {@link JobStatus} says of all that its batch system does not report. */
+/** Defaults for the fields of a {@link JobStatus} that a batch system does not report. */
 export const unreported = Object.freeze({
   outcome: null,
   reason: "",
@@ -109,37 +109,37 @@ export const unreported = Object.freeze({
 }) satisfies Partial<JobStatus>;
 
 export interface ScriptContext {
-  /** Marks jobs as ours, where the system can keep a comment. */
+  /** The tag that identifies our jobs, if the batch system can store a comment. */
   readonly tag: string;
-  /** Lines that become one worker: the command, and what it needs around it. */
+  /** The shell lines that set up and run the worker. */
   readonly workerCommand: string;
 }
 
-/** How a system reads a time limit: what is written in its own way stays as it is. */
+/** A batch system's syntax for time limits. A limit written in this syntax is passed on unchanged. */
 export interface TimeForm {
-  /** Texts that it takes. */
+  /** Matches the limits that the system accepts. */
   readonly accepts: RegExp;
-  /** What a number alone counts, in milliseconds. */
+  /** The unit of a bare number, in milliseconds. */
   readonly numberMs: number;
-  /** The same for the first part of `12:00`; null: it takes no such text. */
+  /** The unit of the first part of `12:00`, in milliseconds. Null if that form is not accepted. */
   readonly firstOfTwoMs: number | null;
 }
 
-/** Systems whose commands have the same names, but differ in what they take or print. */
+/** Distinguishes systems whose commands have the same names, but different options or output. */
 export interface Dialects {
   readonly question: Command;
-  /** From what the command printed, whether it succeeded or not. */
+  /** Chooses a driver from the output of `question`, even if that command failed. */
   choose(stdout: string, stderr: string): BatchDriver;
 }
 
-/** Whether a job that waits can run at all, for systems whose queue does not say it. */
+/** Checks whether a pending job can ever run, for systems whose queue listing does not show this. */
 export interface Prospects {
   question(ref: JobRef): Command;
-  /** Null: it may run, as far as the answer tells. */
+  /** Returns why the job can never run, or null if it might. */
   whyNever(stdout: string): string | null;
 }
 
-/** Arguments that a site wants its commands to have, under the names of options. */
+/** The site-specific job options that affect a driver's commands. */
 export interface SiteArguments {
   readonly submitCommandExtra?: readonly string[];
   readonly cancelCommandExtra?: readonly string[];
@@ -147,73 +147,73 @@ export interface SiteArguments {
   readonly logDirectory?: string | null;
 }
 
-/** A question for the states of jobs. */
+/** A query for the states of jobs. */
 export interface Poll {
-  /** Asks for all of them at once. */
+  /** Returns one command that queries all the given jobs. */
   poll(refs: readonly JobRef[]): Command;
   /**
-   * Jobs that the answer does not name are unknown.
+   * Parses the command's output. Jobs that it does not list are unknown to the batch system.
    *
-   * @param nowMs - for times that are printed without their year
+   * @param nowMs - the current time, used to complete dates that have no year
    * @throws BatchOutputError, CommandError
    */
   parsePoll(stdout: string, nowMs?: number): JobStatus[];
 }
 
-/** A poll for releases in which the usual one fetches the jobs of all users. */
+/** An alternative poll for versions in which the normal poll would fetch all users' jobs. */
 export interface NarrowerPoll extends Poll {
-  /** Prints the release. */
+  /** A command that prints the batch system's version. */
   readonly question: Command;
   isNeeded(stdout: string): boolean;
 }
 
-/** What has a default is for systems that need it. */
+/** Describes one batch system. Optional members are only for the systems that need them. */
 export interface BatchDriver extends Poll {
   readonly system: BatchSystem;
-  /** The same with such arguments; default: there are none. */
+  /** Returns a variant of this driver that uses a site's options. */
   forSite?(site: SiteArguments): BatchDriver;
   readonly timeForm: TimeForm;
-  /** First line of a script unless a user says otherwise; default: that of bash. */
+  /** The default first line of a job script. If omitted, scripts use bash. */
   readonly shebang?: string;
-  /** The script, as it is submitted. */
+  /** Builds the job script. */
   script(job: ResolvedJob, context: ScriptContext): string;
-  /** Submits `count` equal jobs by one command. @throws CommandError if it is known that they are too many */
+  /** Returns a command that submits `count` identical jobs. @throws CommandError if that is known to be too many */
   submit(script: string, count: number, job: ResolvedJob): SubmitCommand;
   /**
-   * The directive with which a job waits until another has ended, in whatever way; undefined: there is none.
-   * PBS and Grid Engine wait for the whole array that the job belongs to.
+   * Returns the directive that makes a job wait until `ref` has ended, successfully or not. Omitted if the
+   * system has no such directive. PBS and Grid Engine wait for the whole array that contains `ref`.
    */
   after?(ref: JobRef): string;
-  /** How many jobs one submission may have; default: as many as `core/limits.ts` says. */
+  /** Maximum jobs per submission. The default is in `core/limits.ts`. */
   readonly arraySize?: number;
-  /** Between two questions while something is about to happen; default: as `core/limits.ts` says. */
+  /** Poll interval while jobs are pending or starting. The default is in `core/limits.ts`. */
   readonly pollMs?: number;
-  /** Other systems with the same commands, and how to find out which one is here. */
+  /** How to detect which variant of the batch system is installed. */
   readonly dialects?: Dialects;
   /** @throws BatchOutputError */
   parseSubmit(stdout: string, count: number): JobRef[];
-  /** As few commands as the system allows. */
+  /** Returns as few commands as possible that cancel the jobs. */
   cancel(refs: readonly JobRef[]): Command[];
-  /** Another way to ask, where the first one is refused. */
+  /** The poll to use if the normal one is rejected. */
   readonly fallback?: Poll;
   readonly narrower?: NarrowerPoll | undefined;
   readonly prospects?: Prospects;
   /** Prints addresses of nodes, one per line. */
   readonly nodeAddresses?: Command;
   /**
-   * Where the output of a job is; null: nowhere. In the file's name one `*` may stand for what only
-   * the batch system knows.
+   * Returns the path of a job's output, or null if it is discarded. The file name may contain one `*` for a
+   * part that only the batch system knows.
    */
   logFile(job: ResolvedJob, ref: JobRef): string | null;
-  /** Characters that it cannot be told to take literally in the path of a log; default: most. */
+  /** Matches characters that cannot be escaped in a log path; default: most special characters. */
   readonly misreadInPaths?: RegExp;
-  /** In the script: what the array index of this job is in, as shell text. */
+  /** A shell expression that expands to the job's id and array index in the script, such as `12_3`. */
   readonly slotExpression: string;
-  /** In the script: how often the system has started this job again, as shell text. */
+  /** A shell expression that expands to the job's restart count in the script. */
   readonly restartsExpression: string;
 }
 
-/** What a batch system's own word for the state of a job means to us. */
+/** Our interpretation of one of a batch system's job states. */
 export type Meaning = Pick<JobStatus, "state" | "outcome">;
 
 export const ended = (outcome: BatchOutcome): Meaning => ({ state: "ended", outcome });

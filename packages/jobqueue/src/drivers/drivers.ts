@@ -1,5 +1,4 @@
-// The batch systems that we know, by name.
-// Must not know what is special about any of them.
+// The drivers of all supported batch systems, by name.
 
 import { spark } from "../spark/spark-driver.js";
 import type { BatchDriver, BatchSystem } from "./driver.js";

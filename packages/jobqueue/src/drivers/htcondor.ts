@@ -1,6 +1,6 @@
-// HTCondor: the script is a submit description, of which `Jobs=4` makes four; states from `condor_q
-// -json`. Whether a job that waits can run at all only the analysis of its requirements tells. Jobs that
-// are over vanish, and those that failed after a minute.
+// The HTCondor driver. The job script is a submit description, and `Jobs=4` queues four copies. States come
+// from `condor_q -json`, and `-better-analyze` shows whether a pending job can ever run. Ended jobs
+// disappear from the queue, except that failed ones stay for a minute.
 
 import { threadVariables } from "@acme/runtime/text";
 import { BatchOutputError, JobOptionError } from "../errors.js";
@@ -30,7 +30,7 @@ function htcondorDriver({
     forSite: htcondorDriver,
     timeForm: { accepts: /^\d+$/, numberMs: 1000, firstOfTwoMs: null },
     shebang: "#!/usr/bin/env condor_submit",
-    // The shell that runs the job is told so.
+    // `argumentsOf` passes the job's name to bash as `$0`.
     slotExpression: "$0",
     restartsExpression: `$(sed -n 's/^NumJobStarts = //p' "$_CONDOR_JOB_AD")`,
 
@@ -48,7 +48,7 @@ function htcondorDriver({
       return refs.length === 0 ? [] : [{ argv, forgives: /not found|Couldn't find/ }];
     },
 
-    // Without names these are the jobs of this user.
+    // Without job ids, condor_q lists this user's jobs.
     poll: (): Command => ({
       argv: ["condor_q", ...which, "-json", "-attributes", condorAttributes],
     }),
@@ -77,7 +77,7 @@ function script(job: ResolvedJob, context: ScriptContext): string {
     "",
     `Arguments = ${argumentsOf(job, context)}`,
     "Executable = /bin/bash",
-    // That of the machine, also where files are transferred.
+    // Use the node's own bash, even if file transfer is enabled.
     "transfer_executable = False",
     "",
     "Queue $(Jobs:1)",
@@ -93,7 +93,7 @@ function parseSubmit(stdout: string, count: number): JobRef[] {
   return arrayRefs(jobId, count);
 }
 
-/** A site with several queues says which one is meant, and every command has to know it. */
+/** Extracts the `-pool` and `-name` options, which every command needs at a site with several queues. */
 function queueIn(extra: readonly string[]): string[] {
   return ["-pool", "-name"].flatMap((option) => {
     const at = extra.lastIndexOf(option);
@@ -103,7 +103,7 @@ function queueIn(extra: readonly string[]): string[] {
 
 const idOf = ({ jobId, index }: JobRef): string => `${jobId}.${index ?? 0}`;
 
-/** Of the same name the last one counts, at the place of the first, as with dask-jobqueue. */
+/** Returns the description's lines. As in dask-jobqueue, a repeated key keeps its first position and last value. */
 function descriptionOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
   const lines = [...requestOf(job), ...outputOf(job), ...fateOf(job), `MY.AcmeCluster = "${tag}"`];
   const kept = lines.filter((line) => !isSkipped(line, job.skip));
@@ -119,7 +119,7 @@ function requestOf(job: ResolvedJob): string[] {
   const memory = job.jobMemory ?? "floor(MY.DaskWorkerMemory / 1048576)";
   return [
     `batch_name = ${job.jobName}`,
-    // Lists of jobs would show the whole script.
+    // Without a description, job listings would show the whole script.
     `description = ${job.jobName}`,
     `RequestCpus = ${job.jobCpu ?? "MY.DaskWorkerCores"}`,
     ...(memoryBytes === null && job.jobMemory === null ? [] : [`RequestMemory = ${memory}`]),
@@ -134,19 +134,19 @@ function requestOf(job: ResolvedJob): string[] {
   ];
 }
 
-/** The name of the file is what `$F` makes of the job's own without its quotes. */
+/** Returns the logging lines. `$F` strips the quotes from the job id for use in the file name. */
 function outputOf({ logDirectory }: ResolvedJob): string[] {
   if (logDirectory === null) return [];
   return [
     `LogDirectory = ${logDirectory}`,
     "Output = $(LogDirectory)/worker-$F(MY.JobId).out",
     "Log = $(LogDirectory)/worker-$(ClusterId).log",
-    // What a job that is removed has printed would be lost.
+    // Without streaming, the output of a removed job would be lost.
     "Stream_Output = True",
   ];
 }
 
-/** HTCondor would start jobs again that were evicted, and keep those that it has stopped. */
+/** Stops HTCondor from restarting evicted jobs unless `requeue` is set, and from keeping jobs that it has held. */
 const fateOf = ({ requeue }: ResolvedJob): string[] => [
   `MY.AcmeRequeue = ${requeue ? "True" : "False"}`,
   "Requirements = MY.AcmeRequeue || NumJobStarts == 0",
@@ -154,21 +154,21 @@ const fateOf = ({ requeue }: ResolvedJob): string[] => [
   "leave_in_queue = JobStatus == 4 && ExitCode =!= 0 && time() < CompletionDate + 60",
 ];
 
-/** Jobs have neither home nor path here, and thread limits that are the cores of the whole job. */
+/** Fixes the environment: HTCondor sets neither HOME nor PATH, and sets thread limits to the whole job's cores. */
 const surroundings = ["exec 2>&1", "export HOME=~ PATH", `unset ${threadVariables.join(" ")}`];
 
-/** Each line is an argument, since none may hold a line break; a first one puts them together. */
+/** Passes each script line to bash as an argument, since arguments cannot contain newlines. Bash rejoins them. */
 function argumentsOf(job: ResolvedJob, context: ScriptContext): string {
   const begin = 'printf -v lines "%s\\n" "$@"; set --; eval "$lines"';
   const lines = [...surroundings, ...shellLines(job, context)].flatMap((one) => one.split("\n"));
   return `"-c ${quoted(begin)} $(ClusterId)_$(ProcId) ${lines.map(quoted).join(" ")}"`;
 }
 
-/** Quotes are doubled, and what looks like a macro of HTCondor is the shell's. */
+/** Quotes an argument by doubling its quotes, and escapes any `$` that HTCondor would expand as a macro. */
 const quoted = (text: string): string =>
   `'${text.replace(/['"]/g, "$&$&").replace(/\$(?=\$?\w*[([])/g, "$(DOLLAR)")}'`;
 
-/** From the table of conditions with the number of slots that meet each. */
+/** Parses `condor_q -better-analyze`, which lists how many slots meet each of the job's conditions. */
 function whyNever(stdout: string): string | null {
   // Newer releases count slots, and those that would match once their present jobs have ended.
   const summary =
@@ -184,10 +184,10 @@ function whyNever(stdout: string): string | null {
   return `no machine matches the job's requirements${which}`;
 }
 
-// Reads `condor_q -json`: a list of attributes for each job, or nothing at all if there is none. The
-// codes are those of HTCondor's manual.
+// The code below parses `condor_q -json`, which prints each job's attributes, or nothing if there are no
+// jobs. The numeric codes are from HTCondor's manual.
 
-/** What is read of each job. */
+/** The job attributes to query. */
 const condorAttributes = [
   ...["ClusterId", "ProcId", "JobStatus", "NumJobStarts", "AcmeCluster", "AcmeRequeue"],
   ...["HoldReason", "HoldReasonCode", "ExitCode", "ExitSignal", "RemoteHost"],
@@ -234,7 +234,7 @@ function statusOf(job: Fields): JobStatus {
   };
 }
 
-/** Jobs that have run and are held, or wait and may not run again, are about to be removed. */
+/** Interprets a status. A job that ran and is now held, or idle without `requeue`, is about to be removed. */
 function meaningOf(job: Fields, code: number, starts: number): Meaning {
   const hasRun = starts > 0;
   if (code === idle)
@@ -247,7 +247,7 @@ function meaningOf(job: Fields, code: number, starts: number): Meaning {
 
 function heldOutcome(code: number | null): BatchOutcome {
   if (code === byUser) return "cancelled";
-  // The job's allowed duration, and that of its execution.
+  // These codes mean that `allowed_job_duration` or `allowed_execute_duration` was exceeded.
   if (code === 46 || code === 47) return "timeout";
   return code === 34 ? "out-of-memory" : "failed";
 }

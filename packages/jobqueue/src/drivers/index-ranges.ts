@@ -1,12 +1,12 @@
-// Array indices as batch systems write them: `0-3,7`, with a step (`0-10:2`) and a limit of how
-// many run at once (`%5`). Text in, numbers out, and back.
+// Parses and formats job array indices such as `0-3,7`, optionally with a step (`0-10:2`) or a concurrency
+// limit (`%5`).
 import { BatchOutputError } from "../errors.js";
 import type { JobRef } from "./driver.js";
 
 /** More than any batch system allows in one array. */
 const mostIndices = 10_000_000;
 
-/** @returns null if the text is no list of ranges */
+/** Expands ranges to a list of indices. Returns null if the text is malformed. */
 export function parseRanges(text: string): number[] | null {
   const list = text.replace(/%\d+$/, "");
   const indices: number[] = [];
@@ -38,7 +38,7 @@ export function formatRanges(indices: readonly number[]): string {
 
 interface JobGroup {
   readonly jobId: string;
-  /** Null: the job is no array. */
+  /** Null if the job is not an array. */
   readonly indices: number[] | null;
 }
 
@@ -62,14 +62,14 @@ export const rangeNames = (refs: readonly JobRef[], separator = ""): string[] =>
     indices === null ? jobId : `${jobId}${separator}[${formatRanges(indices)}]`,
   );
 
-/** The indices that a command has printed. @throws BatchOutputError */
+/** Parses the array indices in a command's output. @throws BatchOutputError */
 export function indicesIn(command: string, text: string): number[] {
   const indices = parseRanges(text);
   if (indices !== null) return indices;
   throw new BatchOutputError(command, text, "these are not job array indices");
 }
 
-/** The id on the last line that is one: wrappers at some sites print more. @throws BatchOutputError */
+/** Finds the last line that is a job id, since site wrappers may print other lines. @throws BatchOutputError */
 export function lastJobId(command: string, stdout: string, form: RegExp): RegExpExecArray {
   const found = stdout.split("\n").map((line) => form.exec(line.trim()));
   const last = found.findLast((match) => match !== null);

@@ -1,10 +1,9 @@
-// JSON that commands print, and the fields in it, which may be missing or of another kind. Must not know
-// what a batch system means by them.
+// Helpers for parsing the JSON output of commands, whose fields may be missing or have unexpected types.
 import { BatchOutputError } from "../errors.js";
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** @throws BatchOutputError also when the text was cut */
+/** @throws BatchOutputError if the output is invalid or truncated */
 export function parseJson(command: string, stdout: string): unknown {
   try {
     return JSON.parse(stdout);

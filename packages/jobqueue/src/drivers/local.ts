@@ -1,5 +1,5 @@
-// No batch system: jobs are processes of this machine, each the first of a group. All begin at once, with
-// whatever is asked for, so that what is meant for a cluster can be tried without one.
+// A driver whose jobs are local processes, each in its own process group. All jobs start immediately,
+// whatever resources they request, so that cluster code can be tried without a batch system.
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
@@ -8,8 +8,9 @@ import { unreported } from "./driver.js";
 import { scriptText } from "./script-text.js";
 
 /**
- * With `set -m` each job has a process group of its own. As in a batch system, what it has started in
- * the background ends with it; under `set -m` a job that is only stopped would end the wait too.
+ * The script that starts jobs. `set -m` gives each job a process group, so that its background processes
+ * can be killed when it ends, as in a batch system. `set +m` stops `wait` from returning when a job is only
+ * suspended.
  */
 const launch = `set -m; script=$(cat)
 for ((i = 0; i < $1; i++)); do
@@ -24,7 +25,7 @@ for ((i = 0; i < $1; i++)); do
   ) </dev/null 2>/dev/null &
 done`;
 
-/** Numbers of processes are used again: only what says that it is the job is ended. */
+/** The script that cancels jobs. It checks each command line first, because process ids are reused. */
 const end = `for job; do
   case "$(ps -o args= -p "$job")" in
     *acme-job* | *"\${job}_0"*) kill -TERM -- "-$job" ;;
@@ -36,7 +37,7 @@ export const local: BatchDriver = {
   timeForm: { accepts: /^$/, numberMs: 1_000, firstOfTwoMs: 60_000 },
   slotExpression: "$$_0",
   restartsExpression: "0",
-  // Its own shell opens the log.
+  // Any character is safe, because the job's own shell opens the log.
   misreadInPaths: /(?!)/,
 
   script(job, context) {
@@ -62,7 +63,7 @@ export const local: BatchDriver = {
 
   poll: (refs): Command => ({
     argv: ["ps", "-o", "pid=,stat=,lstart=", "-p", numbers(refs).join(",")],
-    // It fails without a word when none is left.
+    // `ps` fails without a message if none of the processes exist.
     forgives: /^$/,
   }),
   parsePoll: (stdout) => stdout.split("\n").flatMap(statusesIn),
@@ -75,7 +76,7 @@ const numbers = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => j
 
 function statusesIn(line: string): JobStatus[] {
   const [, jobId, stat, started] = /^\s*(\d+)\s+(\S+)\s+(.+)$/.exec(line) ?? [];
-  // What has ended may wait for somebody to ask how.
+  // A zombie process has already ended.
   if (jobId === undefined || stat === undefined || stat.startsWith("Z")) return [];
   const startMs = Date.parse(started ?? "");
   const ref = { jobId, index: null };

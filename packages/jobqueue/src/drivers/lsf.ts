@@ -1,5 +1,5 @@
-// IBM Spectrum LSF: job arrays by the job's name, states from `bjobs -o`. What a limit of memory counts
-// is each site's own: its configuration tells.
+// The IBM Spectrum LSF driver. Arrays are requested through the job name, and states come from `bjobs -o`.
+// The unit of memory limits varies by site, and is read from `lsf.conf`.
 
 import { BatchOutputError, JobOptionError } from "../errors.js";
 import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
@@ -41,7 +41,7 @@ function lsfDriver(unit: string): BatchDriver {
       submitsTo: "queue",
       argv: ["bsub", "-J", `${jobName}[1-${count}]`],
       [useStdin ? "stdin" : "file"]: script,
-      // It would not tell the job's id.
+      // With this variable set, bsub would not print the job id.
       unset: ["BSUB_QUIET"],
     }),
     parseSubmit(stdout, count): JobRef[] {
@@ -57,7 +57,7 @@ function lsfDriver(unit: string): BatchDriver {
 
     poll: (refs) => ask(refs, lsfFields),
     parsePoll: parseBjobs,
-    // Releases before 10.1 do not tell why a job waits.
+    // Versions before 10.1 have no `pend_reason` field.
     fallback: { poll: (refs) => ask(refs, lsfFields.slice(0, -1)), parsePoll: parseBjobs },
 
     logFile: ({ logDirectory }, { jobId, index }) =>
@@ -73,7 +73,7 @@ const ask = (refs: readonly JobRef[], fields: readonly string[]): Command => ({
   forgives: /is not found|no (unfinished|matching) job/i,
 });
 
-/** Of several lines the last one counts. */
+/** Reads the memory unit from `lsf.conf`. If it is set more than once, the last value wins. */
 const unitIn = (configuration: string): string | undefined =>
   [...configuration.matchAll(/^\s*LSF_UNIT_FOR_LIMITS\s*=\s*"?(\w+)/gm)].at(-1)?.[1];
 
@@ -84,7 +84,7 @@ function directivesOf(job: ResolvedJob, unit: string): string[] {
   const log = job.logDirectory === null ? "/dev/null" : `${job.logDirectory}/%J_%I.out`;
   return [
     `-J ${job.jobName}`,
-    // Errors are among the rest without a file of their own.
+    // Without `-e`, stderr goes to this file too.
     `-o ${directiveWord(log)}`,
     ...(job.queue === null ? [] : [`-q ${job.queue}`]),
     ...(job.project === null ? [] : [`-P "${job.project}"`]),
@@ -97,7 +97,7 @@ function directivesOf(job: ResolvedJob, unit: string): string[] {
   ];
 }
 
-/** A number alone is bytes, as in dask-jobqueue's `mem`; with a unit LSF reads it. */
+/** Formats the memory limit. A bare `jobMemory` is in bytes, as in dask-jobqueue; one with a unit is passed on. */
 function memoryOf(job: ResolvedJob, unit: string): string | null {
   const { jobMemory } = job;
   if (jobMemory !== null && !/^\d+$/.test(jobMemory)) return jobMemory;
@@ -112,7 +112,7 @@ function memoryOf(job: ResolvedJob, unit: string): string | null {
 /** `HH:MM`, rounded up. */
 const hourMinute = (ms: number): string => clockText(Math.ceil(ms / 60_000) * 60_000).slice(0, -3);
 
-/** In this order; the last one may hold anything. */
+/** The fields to query, in order. `pend_reason` is last because it may contain the delimiter. */
 const lsfFields = [
   "jobid",
   "stat",
@@ -133,7 +133,7 @@ const states: Readonly<Record<string, BatchState>> = {
   RUN: "running",
   USUSP: "running",
   SSUSP: "running",
-  // Its host does not answer: whether the workers are there is known elsewhere.
+  // The job's host is unreachable. The scheduler reports whether its workers are still connected.
   UNKWN: "running",
   DONE: "ended",
   EXIT: "ended",
@@ -160,7 +160,7 @@ function statusOf(line: string, nowMs: number | undefined): JobStatus {
   const [nodes = "", start = "", end = "", exitReason = "", name = "", ...reason] = rest;
   const jobId = /^\d+/.exec(id)?.[0];
   if (jobId === undefined) throw new BatchOutputError("bjobs", line, "a job has no number");
-  // An element of an array has its index after its name, and in some releases after its number.
+  // An array element's index follows its name, and in some versions its job id.
   const index = /\[(\d+)\]$/.exec(id)?.[1] ?? /\[(\d+)\]$/.exec(name)?.[1];
   const state = states[word] ?? "running";
   const code = exit === "" ? null : Number(exit);
@@ -188,8 +188,8 @@ function outcomeOf(word: string, reason: string): BatchOutcome {
 }
 
 /**
- * `Feb  8 10:31`, at some sites with seconds and year; a letter after it says what the end of a job that
- * runs was taken from. Without a year it is in the one that brings it nearest to now.
+ * Parses a time such as `Feb  8 10:31`, with optional seconds and year. Ignores the trailing letter that
+ * says how a running job's end was estimated. A missing year is chosen so that the time is closest to now.
  */
 function timeOf(text: string, nowMs = Number.NaN): number | null {
   const [, time, year] = /^(\w{3} +\d+ +[\d:]+)(?: +(\d{4}))?(?: +[A-Z])?$/.exec(text) ?? [];

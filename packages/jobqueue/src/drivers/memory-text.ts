@@ -1,16 +1,16 @@
-// Sizes as batch systems want them: whole numbers of a binary unit, rounded up, because a job that
-// asks for less than its workers may use is killed.
+// Formats memory sizes for batch systems, as integers with a binary unit. Sizes are rounded up, because a
+// job that requests less than its workers use is killed.
 
 const KiB = 1024;
 
-/** SLURM: the largest unit below the size, at least `1K`. */
+/** Formats a size for SLURM in the largest unit that fits, with a minimum of `1K`. */
 export function slurmMemory(bytes: number): string {
   if (bytes >= KiB ** 3) return `${Math.ceil(bytes / KiB ** 3)}G`;
   if (bytes >= KiB ** 2) return `${Math.ceil(bytes / KiB ** 2)}M`;
   return `${Math.max(1, Math.ceil(bytes / KiB))}K`;
 }
 
-/** PBS: a unit is used from ten of it on, so that rounding asks for little more. */
+/** Formats a size for PBS in the largest unit that gives at least 10, so that rounding adds little. */
 export function pbsMemory(bytes: number): string {
   const units = ["B", "kB", "MB", "GB", "TB"];
   let value = bytes;

@@ -1,5 +1,5 @@
-// Moab: the scripts of PBS through msub, states from `showq --xml`. Jobs that are over vanish from its
-// answer; what that means is decided elsewhere.
+// The Moab driver. It submits PBS scripts with msub, and reads states from `showq --xml`, which does not
+// list ended jobs.
 
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
@@ -12,13 +12,14 @@ import { childrenOf, rootOf } from "./xml.js";
 export const moab: BatchDriver = {
   system: "moab",
   timeForm: { accepts: /^\d+(:\d+){0,3}$/, numberMs: 1_000, firstOfTwoMs: 60_000 },
-  // `Moab.12[3]` is element 3 of job Moab.12, whatever the system below calls it.
+  // `Moab.12[3]` is element 3 of job Moab.12, regardless of its id in the underlying resource manager.
   slotExpression: `\${MOAB_JOBID%%\\[*}_\${MOAB_JOBARRAYINDEX:-0}`,
   restartsExpression: "0",
 
   script: pbsScript,
 
-  // `-E` tells jobs who they are, and `-V` elements of arrays. Not every site has those, and one job is none.
+  // `-E` gives a job its id variables, and array elements also need `-V`. A single job is not submitted as
+  // an array, since not every site supports arrays.
   submit: (script, count, { requeue }) => ({
     submitsTo: "queue",
     argv: [
@@ -45,7 +46,8 @@ export const moab: BatchDriver = {
       .flatMap((queue) => childrenOf(queue))
       .map(statusOf),
 
-  // By the number that the job has in the system below, which mostly is the same.
+  // The log is named after the job's number in the underlying resource manager, which usually equals
+  // Moab's.
   logFile: ({ logDirectory, jobName }, { jobId }) =>
     logDirectory === null ? null : `${logDirectory}/${jobName}.o${/\d+$/.exec(jobId)?.[0]}`,
 };
@@ -67,7 +69,7 @@ function statusOf({ attributes, text }: XmlElement): JobStatus {
   const { JobID = "", State: word = "", MasterHost = "", StartTime, ReqAWDuration } = attributes;
   const [, jobId, index] = /^([^[\]]+)(?:\[(\d+)\])?$/.exec(JobID) ?? [];
   if (jobId === undefined) throw new BatchOutputError("showq --xml", text, "a job has no id");
-  // Whatever else keeps a job in the queue is a hold of some kind: UserHold, Deferred.
+  // All other states, such as UserHold and Deferred, are kinds of hold.
   const state = states[word] ?? "held";
   const startMs = Number(StartTime ?? 0) * 1000;
   const limitMs = Number(ReqAWDuration ?? 0) * 1000;

@@ -1,5 +1,5 @@
-// OAR: the script goes as a command beside its options, which are the lines that begin with #OAR; the
-// elements of an array are jobs of their own. States from `oarstat -J`, of jobs that are over as well.
+// The OAR driver. The script's #OAR lines become options of oarsub, and the rest is passed as the command.
+// Each array element has its own job id. States come from `oarstat -J`, which also lists ended jobs.
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
@@ -23,7 +23,7 @@ export const oar: BatchDriver = {
   timeForm: { accepts: /^\d+(:\d+){0,2}$/, numberMs: 3_600_000, firstOfTwoMs: 3_600_000 },
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
   slotExpression: "${OAR_JOB_ID}_0",
-  // A job that is started again has another id.
+  // A restarted job gets a new id.
   restartsExpression: "0",
 
   script(job, context) {
@@ -37,7 +37,7 @@ export const oar: BatchDriver = {
     const [shebang = "", ...lines] = script.split("\n");
     const isOption = (line: string) => line.startsWith(`${prefix} `);
     const body = lines.filter((line) => !isOption(line)).join("\n");
-    // It would run in whatever shell the user logs in with.
+    // Call the interpreter explicitly, or the script would run in the user's login shell.
     const command = `exec ${shebang.replace(/^#!\s*/, "")} -c ${shellQuote(body)}`;
     const options = lines.filter(isOption).flatMap((line) => wordsOf(line.slice(prefix.length)));
     return { submitsTo: "queue", argv: ["oarsub", ...options, "--array", `${count}`, command] };
@@ -55,7 +55,7 @@ export const oar: BatchDriver = {
     return refs.length === 0 ? [] : [{ argv, forgives }];
   },
 
-  // Sites choose how fields are called unless it is said. OAR 2.5 tells all of them only with `-f`.
+  // Without `--format`, field names depend on the site. OAR 2.5 prints all fields only with `-f`.
   poll: (refs): Command => {
     const which = refs.length === 0 ? ["-u"] : ["--sql", of(refs)];
     return { argv: ["oarstat", "-J", "-f", "--format", "2", ...which] };
@@ -67,7 +67,7 @@ export const oar: BatchDriver = {
     logDirectory === null ? null : `${logDirectory}/${jobId}.out`,
 };
 
-/** These jobs, and those with our mark that nobody was told of. */
+/** Returns an SQL condition for the given jobs, plus active jobs with an acme tag whose ids we may have missed. */
 function of(refs: readonly JobRef[]): string {
   const ids = refs.map(({ jobId }) => jobId).join(",");
   const live = "state NOT IN ('Terminated','Error')";
@@ -78,7 +78,7 @@ function directivesOf(job: ResolvedJob): string[] {
   const { walltimeMs, gpus } = job;
   const cores = job.jobCpu ?? job.cores;
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
-  // On one node, and with GPUs the cores beside them.
+  // Request everything on one node. With GPUs, request the cores that belong to each GPU.
   const all = gpus === 0 ? `core=${cores}` : `gpu=${gpus}/core=${Math.ceil(cores / gpus)}`;
   const resources = job.resourceSpec ?? `/nodes=1/${all}`;
   const log = job.logDirectory === null ? "/dev/null" : `${job.logDirectory}/%jobid%.out`;
@@ -92,7 +92,7 @@ function directivesOf(job: ResolvedJob): string[] {
   ];
 }
 
-/** A condition on nodes, in MiB for each core. Of several conditions OAR heeds the last one alone. */
+/** Requests memory as a node property, in MiB per core. Includes the user's `-p`, as OAR uses only the last. */
 function memoryOf(job: ResolvedJob): string[] {
   const { memoryPerCorePropertyName: property } = job;
   const memoryBytes = requestedBytes(job);
@@ -102,17 +102,17 @@ function memoryOf(job: ResolvedJob): string[] {
   return [`-p ${given === undefined ? memory : `(${given}) AND ${memory}`}`];
 }
 
-/** An option and the rest of its line, as OAR itself reads scripts; quotes around it all are dask's. */
+/** Splits a directive into option and value, as OAR does. Strips the outer quotes that dask-jobqueue users add. */
 function wordsOf(line: string): string[] {
   const [, option = "", value = ""] = /^\s*(\S+)\s*(.*?)\s*$/.exec(line) ?? [];
   const [, , quoted] = /^(["'])((?:(?!\1).)*)\1$/.exec(value) ?? [];
   return value === "" ? [option] : [option, quoted ?? value];
 }
 
-// Reads `oarstat -J`: an object with the jobs by their ids, or nothing at all if there is none. The names
-// of states and events are those of OAR's database.
+// The code below parses `oarstat -J`, which prints an object of jobs by id, or nothing if there are no
+// jobs. The names of states and events are from OAR's database.
 
-/** Before the tag of a cluster, in a comment of its script: OAR keeps no other text. */
+/** The prefix of the script comment that holds the cluster's tag. OAR has no other field for free text. */
 const oarMark = "# ";
 
 const states: Readonly<Record<string, BatchState>> = {
@@ -130,7 +130,7 @@ const states: Readonly<Record<string, BatchState>> = {
   Error: "ended",
 };
 
-/** What tells why a job ended; the first that is found counts. */
+/** The events that explain why a job ended, in order of priority. */
 const endings: readonly (readonly [event: string, outcome: BatchOutcome])[] = [
   ["WALLTIME", "timeout"],
   ["BESTEFFORT_KILL", "preempted"],
@@ -178,12 +178,12 @@ function outcomeOf(exit: number | null, events: readonly Fields[]): BatchOutcome
   return known?.[1] ?? (exit === 0 ? "completed" : "failed");
 }
 
-/** Every job that ends is switched into another state; what else happened to it is the reason. */
+/** Describes the event that ended a job, ignoring the routine events that every job has. */
 function whyEnded(events: readonly Fields[]): string {
   const known = endings.flatMap(([event]) => events.filter(({ type }) => type === event));
   const others = events.filter(({ type }) => !/^(SWITCH_INTO|SCHEDULER)_/.test(textOf(type)));
   return textOf([...known, ...others][0]?.description);
 }
 
-/** `R=1,W=0:10:0,J=B (Karma=0.000,quota_ok)` is what was asked for. */
+/** Ignores messages such as `R=1,W=0:10:0,J=B (Karma=0.000,quota_ok)`, which only repeat the request. */
 const whyWaiting = (message: string): string => (/^R=\d+,W=/.test(message) ? "" : message);

@@ -1,13 +1,13 @@
-// Output of jobs in a folder whose name the batch system would misread, since it has characters that mean
-// something in its patterns and cannot be escaped. The job's shell opens the file instead.
+// Supports log folders whose names contain characters that the batch system would interpret and that cannot
+// be escaped. For such folders, the job's shell opens the log file itself.
 import { shellQuote } from "@acme/runtime/text";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver } from "./driver.js";
 
-/** All but what every system takes in a path. `$` stays: PBS and Grid Engine fill in variables. */
+/** Matches characters that are unsafe in some batch system. `$` is allowed, as PBS and Grid Engine expand it. */
 const usuallyMisread = /[^\p{L}\p{N}_./+@=~${}-]/u;
 
-/** The batch system's own remarks on a job's end are lost this way, so it is not used for every folder. */
+/** Wraps a driver only if the folder needs it, because the batch system's own messages then miss the log. */
 export function withOwnLogs(driver: BatchDriver, folder: string | null): BatchDriver {
   if (folder === null || !(driver.misreadInPaths ?? usuallyMisread).test(folder)) return driver;
   const redirect = `exec >>${shellQuote(folder)}/"${driver.slotExpression}.out" 2>&1`;

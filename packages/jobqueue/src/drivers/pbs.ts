@@ -1,5 +1,5 @@
-// PBS: jobs through qsub, states from `qstat -f`, for every system that has these commands. Where no
-// history is kept, jobs that are over vanish from its answer; what that means is decided elsewhere.
+// The driver for PBS and other systems with its commands. Jobs are submitted with qsub, and states come
+// from `qstat -f`, which lists ended jobs only if the server keeps a history.
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
@@ -18,7 +18,8 @@ import { arrayRefs, groupRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
-// PBS Pro and OpenPBS, Torque, and a job that is no array; SLURM's qsub has SLURM's names.
+// Expands to the first variable that is set, or 0. PBS, Torque and SLURM's qsub wrapper use different
+// names.
 const variable = (...names: string[]): string =>
   names.reduceRight((rest, name) => `\${${name}:-${rest}}`, "0");
 const slotText = [
@@ -45,14 +46,14 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
       choose: (stdout, stderr) => pbsDriver(pbsDialect(stdout, stderr)),
     },
 
-    // It does not tell.
+    // PBS does not give a job its restart count.
     restartsExpression: "0",
 
     script: (job, context) => pbsScript(job, context, dialect),
 
     after: (ref) => `-W depend=afterany:${jobNames([ref]).join()}`,
 
-    // An array of one is refused.
+    // PBS rejects an array with only one element.
     submit: (script, count, job) => ({
       submitsTo: "queue",
       argv: [
@@ -69,10 +70,10 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
     cancel: (refs) =>
       refs.length === 0 ? [] : [{ argv: ["qdel", ...dialect.names(refs)], forgives: dialect.gone }],
 
-    // Without names it tells of everybody's jobs: not of those that are over too.
+    // Without job ids, qstat lists all users' jobs, so leave out the history in that case.
     poll: (refs) => ask(refs, refs.length === 0 ? (second ?? first) : first),
     parsePoll(stdout) {
-      // Servers without a history refuse to tell of it, and call that a success.
+      // A server without a job history rejects `-x`, but qstat still exits successfully.
       if (second === undefined || stdout.trim() !== "") return parsePoll(stdout);
       throw new BatchOutputError("qstat", stdout, "not even a job that is over");
     },
@@ -85,7 +86,7 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
   };
 }
 
-/** Of all systems that read `#PBS`. Below Moab there is mostly Torque. */
+/** Builds a script with `#PBS` directives. The default dialect is for Moab, which usually runs on Torque. */
 export const pbsScript = (
   job: ResolvedJob,
   context: ScriptContext,
@@ -114,7 +115,7 @@ function directivesOf(job: ResolvedJob, { selects }: PbsDialect): string[] {
     ...(walltime === null ? [] : [`-l walltime=${walltime}`]),
     `-e ${log}`,
     `-o ${log}`,
-    // One file for both, the one that is read when a job has failed.
+    // Merge stderr into stdout, which is the file that we read when a job fails.
     "-j oe",
   ];
 }
@@ -132,33 +133,33 @@ const nodeOf = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): st
     ...(memory === null ? [] : [`mem=${memory}`]),
   ].join(",");
 
-// What the systems with the commands of PBS do not have in common. Torque is as its documentation
-// says; SLURM's qsub is a translation into sbatch, and its qstat knows no elements of arrays.
+// The differences between systems that have PBS's commands. The Torque dialect is based on its
+// documentation. SLURM's qsub is a wrapper around sbatch, and its qstat does not list array elements.
 interface PbsDialect {
-  /** Cores, GPUs and memory of a job are one chunk of a selection; else they are those of a node. */
+  /** Whether resources are requested with `select=` rather than `nodes=`. */
   readonly selects: boolean;
-  /** Makes an array of a submission; null: each job is one of its own. */
+  /** The option that submits an array. Null if jobs must be submitted one by one. */
   readonly arrayOption: "-J" | "-t" | null;
-  /** Of qsub, beside the script and the array. */
+  /** Returns the arguments of qsub other than the script and the array option. */
   submitArguments(job: ResolvedJob, count: number): string[];
-  /** The script has to be in a file; otherwise it comes from standard input. */
+  /** Whether the script must be passed as a file rather than on standard input. */
   readonly wantsFile: boolean;
-  /** Of qstat, so that it tells everything of each element; the second ones where it refuses the first. */
+  /** The qstat options that list each array element in full. The second set is used if the first is rejected. */
   readonly pollOptions: readonly (readonly string[])[];
-  /** As qdel takes them. */
+  /** Formats job ids for qdel. */
   names(refs: readonly JobRef[]): string[];
-  /** What is said of jobs that are over. */
+  /** Matches the error messages about jobs that have already ended. */
   readonly gone: RegExp;
-  /** Fields of `qstat -f` that say when a job that runs began, and when it ends at the latest. */
+  /** The fields of `qstat -f` with a running job's start time and latest end time. */
   readonly startField: string;
   readonly endField: string | null;
-  /** Exit codes that are no program's. */
+  /** Special exit codes that the batch system itself sets. */
   readonly outcomes: Readonly<Record<number, BatchOutcome>>;
-  /** Of the output in its folder; `*` stands for what nobody else knows. */
+  /** Returns the log's file name, with `*` for a part that only the batch system knows. */
   logName(jobName: string, ref: JobRef): string;
 }
 
-/** We start workers again ourselves; twice would be one too many. */
+/** Disables reruns unless `requeue` is set. We replace lost jobs ourselves, so a rerun would be a duplicate. */
 const rerunnable = ({ requeue }: ResolvedJob): string[] => ["-r", requeue ? "y" : "n"];
 
 const unknown = /(unknown|nonexistent) job ?id|has finished|invalid (for )?state/i;
@@ -166,10 +167,10 @@ const unknown = /(unknown|nonexistent) job ?id|has finished|invalid (for )?state
 const openPbs: PbsDialect = {
   selects: true,
   arrayOption: "-J",
-  // Arrays that may not run again are refused, also if their script says it.
+  // OpenPBS rejects arrays that are not rerunnable, so override any `-r n` in the script.
   submitArguments: (job, count) => (count === 1 ? rerunnable(job) : ["-r", "y"]),
   wantsFile: false,
-  // Jobs that are over are known only to servers that keep a history.
+  // `-x` includes ended jobs, but works only on servers that keep a history.
   pollOptions: [
     ["-x", "-f", "-t"],
     ["-f", "-t"],
@@ -179,7 +180,7 @@ const openPbs: PbsDialect = {
   startField: "stime",
   endField: null,
   outcomes: { [-29]: "timeout", [-27]: "out-of-memory" },
-  // By the whole id where the script names a folder: `12[3].server.OU`.
+  // If the output path is a folder, the log is named after the full job id, such as `12[3].server.OU`.
   logName: (_, { jobId, index }) => `${jobId}${index === null ? "" : `[${index}]`}.*.OU`,
 };
 
@@ -188,7 +189,7 @@ const usualLog = (jobName: string, { jobId, index }: JobRef, separator: string):
 
 const torque: PbsDialect = {
   ...openPbs,
-  // It would take a selection, and give the job one core.
+  // Torque accepts `select=`, but then gives the job only one core.
   selects: false,
   arrayOption: "-t",
   submitArguments: rerunnable,
@@ -202,8 +203,8 @@ const torque: PbsDialect = {
 const slurmQsub: PbsDialect = {
   ...openPbs,
   arrayOption: null,
-  // It would take the folder that is named in the script for a file, but what it is told beside the
-  // script comes first. That goes through a shell.
+  // SLURM would treat the script's log folder as a file, so override it on the command line. The wrapper
+  // passes its arguments through a shell, so they need quoting.
   submitArguments(job) {
     const { logDirectory } = job;
     const output = shellQuote(logDirectory === null ? "/dev/null" : `${logDirectory}/%x.o%j`);
@@ -212,14 +213,14 @@ const slurmQsub: PbsDialect = {
   wantsFile: true,
   pollOptions: [["-f"]],
   names: (refs) => refs.map(({ jobId }) => jobId),
-  // It says nothing, and fails.
+  // The wrappers fail without a message if a job has ended.
   gone: /^$/,
   startField: "mtime",
   endField: "ctime",
   logName: (jobName, ref) => usualLog(jobName, ref, "."),
 };
 
-/** Which of them printed this when it was asked for its version. */
+/** Identifies the dialect from the output of `qsub --version`. */
 function pbsDialect(stdout: string, stderr: string): PbsDialect {
   if (/unknown option: version/i.test(stderr)) return slurmQsub;
   return /^\s*version:/im.test(`${stdout}\n${stderr}`) ? torque : openPbs;
@@ -241,15 +242,15 @@ const states: Readonly<Record<string, BatchState>> = {
   X: "ended",
 };
 
-/** Limits of what runs at once are among the reasons of others, and pass. */
+/** Matches the comment of a job that can never run. Temporary limits on concurrent jobs have other comments. */
 const never = /^can never run/i;
 
-/** Of a job that runs it is told where, of one that is over that as well, and of an array when it began. */
+/** Matches comments that only say where or when a job or array started, and so are not reasons. */
 const noReason = /^(Job (run|array began) at .*?( and |$)|Subjob .*)/i;
 
 /**
- * A server without job history forgets the elements of an array as they end, and describes them by what
- * it knows of the array: its exit code is that of the last one to end, as 0, 1 or 2.
+ * Matches the comment of an ended array element on a server without job history. Such a server reports the
+ * array's exit code instead of the element's: 0, 1 or 2, from the last element that ended.
  */
 const forgotten = /^subjob (finished|failed|terminated)$/i;
 
@@ -259,13 +260,13 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   if (match === null) throw new BatchOutputError("qstat -f", id, "it is not a job id");
   const [, jobId = "", index] = match;
   const comment = fields.get("comment") ?? "";
-  // The array itself is in the answer as well as its elements.
+  // Skip the entry for the array itself, which is listed along with its elements.
   if (index === "") return [];
   const word = fields.get("job_state") ?? "";
   const state = states[word] ?? "running";
   const isWaiting = state === "pending" || state === "held";
   const isKnown = state === "ended" && !forgotten.test(comment);
-  // Elements that wait, or are forgotten, have that of their array.
+  // Pending and forgotten elements show the exit status of their array, so ignore it.
   const exit = isKnown ? (fields.get("exit_status") ?? fields.get("Exit_status")) : undefined;
   const code = exit === undefined ? null : Number(exit);
   return [
@@ -287,14 +288,14 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
 }
 
 function outcomeOf(code: number | null, comment: string, { outcomes }: PbsDialect): BatchOutcome {
-  // Whatever its program made of it.
+  // A terminated job counts as cancelled, whatever its exit code.
   if (code === null || / and terminated\b/.test(comment)) return "cancelled";
   return outcomes[code] ?? (code === 0 ? "completed" : "failed");
 }
 
 const noTimes = { startMs: null, endMs: null };
 
-/** OpenPBS expects a start for those that its scheduler has planned. */
+/** The field in which OpenPBS estimates a pending job's start time. */
 const expectedStart = "estimated.start_time";
 
 function timesOf(fields: ReadonlyMap<string, string>, { startField, endField }: PbsDialect) {
@@ -338,7 +339,7 @@ export function parseBlocks(stdout: string): QstatBlock[] {
     last = field[1] as string;
     block.fields.set(last, field[2] as string);
   }
-  // Not before: a line may have been broken at a blank.
+  // Trim only after joining continuation lines, since a line may have been wrapped at a space.
   for (const { fields } of blocks)
     for (const [name, value] of fields) fields.set(name, value.trim());
   return blocks;

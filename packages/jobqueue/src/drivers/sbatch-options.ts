@@ -1,5 +1,5 @@
-// Reads and removes single options in directives for sbatch, which may have several on a line and write
-// their values after `=` or a blank. Knows nothing of jobs.
+// Reads and removes individual options in sbatch directives. A line may have several options, each with its
+// value after `=` or a space.
 
 /** sbatch refuses a script with two of these. */
 const memoryOptionNames = ["--mem", "--mem-per-cpu", "--mem-per-gpu"] as const;
@@ -12,29 +12,29 @@ function lastOption(directives: readonly string[], names: readonly string[]) {
   return name === undefined || value === undefined ? undefined : { name, value };
 }
 
-/** The value that counts: the last one. */
+/** Returns the last value of an option, which is the one that sbatch uses. */
 export const lastValue = (directives: readonly string[], names: readonly string[]) =>
   lastOption(directives, names)?.value;
 
 export const lastMemoryOption = (directives: readonly string[]) =>
   lastOption(directives, memoryOptionNames);
 
-/** Without memory options, and without the lines that had nothing else. */
+/** Removes all memory options, and any lines that become empty. */
 export function withoutMemory(directives: readonly string[]): string[] {
   const rest = directives.map((line) => line.replace(optionPattern(memoryOptionNames), "").trim());
   return rest.filter((line) => line !== "" && line !== "#SBATCH");
 }
 
-/** Of several memory options, such as one in the configuration and one of the map, only the last stays. */
+/** Keeps only the last memory option, for example if both the configuration and the map specify one. */
 export function withOneMemoryOption(directives: readonly string[]): string[] {
   const last = directives.findLastIndex((line) => lastMemoryOption([line]) !== undefined);
   return directives.flatMap((line, at) => (at < last ? withoutMemory([line]) : line));
 }
 
 /**
- * The memory that directives request for a job with so many CPUs.
+ * Returns the MiB that directives request for a job with `cpus` CPUs.
  *
- * @returns undefined if they request none; 0 if it is all of a node's, or cannot be told
+ * @returns undefined if they request no memory; 0 if they request all of a node's, or the amount is unknown
  */
 export function directedMib(directives: readonly string[], cpus: number): number | undefined {
   const option = lastMemoryOption(directives);
@@ -53,6 +53,6 @@ export function directedGpus(directives: readonly string[]): number | undefined 
   return request === undefined ? undefined : Number(/(?:^|:)(\d+)$/.exec(request)?.[1] ?? 1);
 }
 
-/** With `=user` or `=mcs`, a node is still shared among the user's own jobs. */
+/** Whether directives request whole nodes. `--exclusive=user` and `=mcs` still share nodes among own jobs. */
 export const asksForWholeNodes = (directives: readonly string[]): boolean =>
   directives.some((line) => /(?:^|\s)--exclusive(?:=topo)?(?:\s|$)/.test(line));

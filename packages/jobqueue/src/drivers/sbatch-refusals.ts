@@ -1,5 +1,5 @@
-// What a site forbids, as far as its refusal of a submission tells, and the same request in a form that it
-// may take. Sites write these messages themselves, so only their words can be relied on.
+// Infers a site's rules from the message with which it rejects a submission, and rewrites the request to
+// comply. Each site writes its own messages, so they can be matched only by keywords.
 import { isTooMany } from "../shell/transient.js";
 import { directedMib, lastMemoryOption, lastValue, withoutMemory } from "./sbatch-options.js";
 
@@ -12,26 +12,27 @@ export interface SiteRules {
 export const noRules: SiteRules = { takesArrays: true, memory: "as-given" };
 
 const ofMemory = /(?<![a-z])mem(?:ory)?(?![a-z])/i;
-/** A job that is too large must fail, and not run with less than it needs. */
+/** Matches complaints about the amount of memory. Such a job must fail rather than run with too little. */
 const ofAmount =
   /not be satisfied|exceed|too (?:much|large|high|big)|(?:more|less) than|at (?:most|least)|above|maximum|\bmax\b/i;
 const forbidding = [
   /(?:not|n't|never) (?:be )?(?:allow|support|permit|accept|submit|request|specif|use|set|available)/i,
   /unsupported|forbid|prohibit|disallow|disabled|remove|reject|refuse|no memory/i,
 ];
-/** SLURM's own words for an error code, which a site's filter may choose for any reason. */
+/** SLURM's standard text for an error code, which a site's submit filter may return for any reason. */
 const errorCode = /Memory required by task is not available/;
 
 /**
- * @param submitted - the lines of the refused script, and the number of its jobs
- * @returns undefined if the complaint tells of no further rule
+ * Returns the rules with the restriction that an error message reveals, or undefined if it reveals none.
+ *
+ * @param submitted - the lines of the rejected script, and the number of jobs
  */
 export function stricterRules(
   rules: SiteRules,
   complaint: string,
   submitted: { readonly lines: readonly string[]; readonly count: number },
 ): SiteRules | undefined {
-  // A smaller array may do, and is tried first.
+  // Try a smaller array before giving up on arrays.
   const mayShrink = submitted.count > 1 && isTooMany(complaint);
   if (rules.takesArrays && /array/i.test(complaint) && !mayShrink) {
     return { ...rules, takesArrays: false };
@@ -47,13 +48,13 @@ export function stricterRules(
   return forbids && !isAmount ? { ...rules, memory: "never" } : undefined;
 }
 
-/** SLURM's own reasons, which no other form of the request would change. */
+/** SLURM's own errors, which rewriting the request cannot fix. */
 const ofSlurm = [
   /invalid (?:account|partition|qos|generic|feature|job array|.*time)|time limit/i,
   /node configuration|not be satisfied|violates accounting|unrecognized option|configuration source/i,
 ];
 
-/** For a refusal that was not understood. */
+/** Returns general advice if a rejection was not recognized, and otherwise undefined. */
 export function adviceOn(complaint: string): string | undefined {
   if (ofSlurm.some((words) => words.test(complaint)) || isTooMany(complaint)) return undefined;
   return (
@@ -66,7 +67,12 @@ export function adviceOn(complaint: string): string | undefined {
 const isDirective = (line: string): boolean => line.startsWith("#SBATCH ");
 const directivesIn = (lines: readonly string[]): string[] => lines.filter(isDirective);
 
-/** @param allocatedCpus - of a whole node: SLURM multiplies by these, not by the CPUs that were requested */
+/**
+ * Rewrites a script's memory request to follow a site's rule.
+ *
+ * @param allocatedCpus - the CPUs of a whole-node job. SLURM multiplies `--mem-per-cpu` by the allocated
+ *   CPUs, not the requested ones.
+ */
 export function withMemoryAs(
   memory: SiteRules["memory"],
   lines: readonly string[],
@@ -76,7 +82,7 @@ export function withMemoryAs(
   const directives = directivesIn(lines);
   const cpus = Number(lastValue(directives, ["--cpus-per-task", "-c"]) ?? 1);
   const mib = directedMib(directives, cpus) ?? 0;
-  // Rounded up, a full node's request would be more than it has.
+  // For a whole node, round down, or the request would exceed the node's memory.
   const each = allocatedCpus ? Math.floor(mib / allocatedCpus) : Math.ceil(mib / cpus);
   const instead = memory === "per-cpu" ? [`#SBATCH --mem-per-cpu=${each}M`] : [];
   return lines.flatMap((line) =>

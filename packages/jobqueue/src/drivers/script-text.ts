@@ -1,11 +1,11 @@
-// A job script from its parts: shebang, directives, prologue, worker, epilogue. The same for every
-// batch system but for the directives' prefix.
+// Assembles a job script from its shebang, directives, prologue, worker command and epilogue. Only the
+// prefix of the directives differs between batch systems.
 import { shellQuote, threadVariables } from "@acme/runtime/text";
 import { coresPerTask, type ResolvedJob } from "../options/job-options.js";
 import type { ScriptContext } from "./driver.js";
 
 interface ScriptParts {
-  /** Such as `#SBATCH`. */
+  /** The prefix of directives, such as `#SBATCH`. */
   readonly prefix: string;
   readonly directives: readonly string[];
   readonly job: ResolvedJob;
@@ -13,7 +13,7 @@ interface ScriptParts {
 }
 
 export function scriptText({ prefix, directives, job, context }: ScriptParts): string {
-  // With the prefix twice a line would be a comment, and what it asks for be ignored.
+  // Strip a prefix that the user has included. A directive with two prefixes would be silently ignored.
   const further = job.directives.map((line) =>
     line.startsWith(prefix) ? line.slice(prefix.length).trimStart() : line,
   );
@@ -28,26 +28,26 @@ export function scriptText({ prefix, directives, job, context }: ScriptParts): s
   ].join("\n");
 }
 
-/** What a shell on the node is to do. */
+/** Returns the script's body: the environment, prologue, worker command and epilogue. */
 export function shellLines(job: ResolvedJob, { workerCommand: worker }: ScriptContext): string[] {
   return [
     ...Object.entries(job.env).map(([name, value]) => `export ${name}=${shellQuote(value)}`),
     ...threadLimits(job),
     ...job.prologue,
-    // The worker takes the shell's place, so that signals for the job reach it.
+    // Use `exec` if possible, so that signals for the job reach the worker.
     ...(job.epilogue.length === 0 ? [`exec ${worker}`] : [worker, ...job.epilogue]),
   ];
 }
 
-/** Cores that no task would use otherwise belong to the numeric libraries. A user's own count. */
+/** Lets numerical libraries use each task's share of the cores, unless the user has set their variables. */
 function threadLimits(job: ResolvedJob): string[] {
   const threads = coresPerTask(job);
-  // Nannies set the limit of one themselves.
+  // Nannies already default to a limit of one thread.
   if (threads === 1 && job.nanny) return [];
   return threadVariables.map((name) => `export ${name}="\${${name}:-${threads}}"`);
 }
 
-/** By the name of the option, not by any piece of its line: `-p` is not in `--cpus-per-task`. */
+/** Whether a directive is on the skip list. Matches whole options, so `-p` does not skip `--cpus-per-task`. */
 export function isSkipped(line: string, skip: readonly string[]): boolean {
   return skip.some((entry) => {
     const wanted = entry.trim();
@@ -56,16 +56,16 @@ export function isSkipped(line: string, skip: readonly string[]): boolean {
 }
 
 /**
- * One word of a directive, which the submitting command splits at blanks. Variables that some systems
- * fill in there stay as they are.
+ * Quotes a directive's value only if necessary. The submit command splits directives at spaces, and some
+ * systems expand variables in them, so `$` alone causes no quoting.
  */
 export const directiveWord = (text: string): string =>
   /[\s"'#\\]/.test(text) ? shellQuote(text) : text;
 
-/** In double quotes, so that the node's shell still fills in variables. */
+/** Quotes with double quotes, so that the node's shell still expands variables. */
 export const quoteOpen = (text: string): string => `"${text.replace(/["\\`]/g, "\\$&")}"`;
 
-/** `HH:MM:SS`, as all three systems take it. */
+/** Formats a duration as `HH:MM:SS`, rounded up. */
 export function clockText(milliseconds: number): string {
   const seconds = Math.ceil(milliseconds / 1000);
   const parts = [Math.floor(seconds / 3600), Math.floor(seconds / 60) % 60, seconds % 60];

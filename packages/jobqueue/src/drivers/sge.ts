@@ -1,5 +1,5 @@
-// Grid Engine: job arrays with `-t` (counted from 1), states from `qstat -xml`. Jobs that are over
-// vanish from its answer; what that means is decided elsewhere.
+// The Grid Engine driver. Arrays use `-t` and are numbered from 1. States come from `qstat -xml`, which
+// does not list ended jobs.
 
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
@@ -35,7 +35,7 @@ export const sge: BatchDriver = {
     return arrayRefs(jobId, count, 1);
   },
 
-  // `-t` holds for all jobs of a command, so that each array needs one of its own.
+  // `-t` applies to all jobs of a command, so each array needs a separate qdel.
   cancel: (refs): Command[] =>
     groupRefs(refs).map(({ jobId, indices }) => ({
       argv: ["qdel", jobId, ...(indices === null ? [] : ["-t", formatRanges(indices)])],
@@ -45,7 +45,7 @@ export const sge: BatchDriver = {
   poll: (): Command => ({ argv: ["qstat", "-xml"] }),
   parsePoll: parseQstatXml,
 
-  // The hosts that run jobs, by name.
+  // Lists the names of the execution hosts.
   nodeAddresses: { argv: ["qconf", "-sel"] },
   logFile: ({ logDirectory, jobName }, { jobId, index }) =>
     logDirectory === null ? null : `${logDirectory}/${jobName}.o${jobId}.${index ?? 1}`,
@@ -57,7 +57,7 @@ function directivesOf(job: ResolvedJob): string[] {
   const shell = shellOf(job.shebang);
   return [
     `-N ${job.jobName}`,
-    // Queues may name another shell, and many let the first line of a script count for nothing.
+    // Many queues ignore the shebang and would use their own default shell.
     ...(shell === null ? [] : [`-S ${shell}`]),
     ...(job.queue === null ? [] : [`-q ${job.queue}`]),
     ...(job.project === null ? [] : [`-P ${job.project}`]),
@@ -70,12 +70,12 @@ function directivesOf(job: ResolvedJob): string[] {
     "-cwd",
     "-j y",
     `-r ${job.requeue ? "y" : "n"}`,
-    // USR1 before a stop and USR2 before a kill, without which jobs are killed unwarned.
+    // Request SIGUSR1 before a suspension and SIGUSR2 before a kill. Otherwise jobs get no warning.
     "-notify",
   ];
 }
 
-/** `#!/bin/zsh -l` is `/bin/zsh`; where `env` would find another one is not known here. */
+/** Extracts the shell's path from a shebang. Returns null for `env` with any shell but bash. */
 function shellOf(shebang: string): string | null {
   if (/^#!\s*\S*\/env bash$/.test(shebang)) return "/bin/bash";
   const path = /^#!\s*(\/\S+)/.exec(shebang)?.[1] ?? null;

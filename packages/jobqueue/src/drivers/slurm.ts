@@ -1,5 +1,5 @@
-// SLURM: one job array per submission where the site takes arrays, script on standard input, states from
-// `squeue`, which prints JSON or, where it cannot, columns of text.
+// The SLURM driver. Each submission is one job array if the site allows arrays, with the script on standard
+// input. States come from `squeue`, as JSON if possible and otherwise as text.
 
 import { CommandError } from "../errors.js";
 import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
@@ -32,7 +32,7 @@ import {
 
 /** Seconds before its time limit at which a job gets `timeLimitWarning`; SLURM may be a minute early. */
 const signalLeadS = 20;
-/** Jobs that may run for less are not told: it could be over before it has begun. */
+/** Jobs with a shorter time limit get no warning signal, since it might arrive right after they start. */
 const signalledMs = 180_000;
 
 export const slurm: BatchDriver = {
@@ -83,11 +83,11 @@ export const slurm: BatchDriver = {
   nodeAddresses: { argv: ["sinfo", "--noheader", "--format=%o"], unset: ["SINFO_*"] },
   logFile: ({ logDirectory }, { jobId, index }) =>
     logDirectory === null ? null : `${logDirectory}/${jobId}_${index ?? 0}.out`,
-  // With a backslash in it, SLURM fills in nothing of a pattern.
+  // A backslash in the output path makes SLURM ignore patterns such as `%A`.
   misreadInPaths: /[\\\n\r]/,
 };
 
-/** Keeps to the rules of a site, and learns further ones from its refusals. Each process learns them anew. */
+/** Returns a driver that follows a site's rules, and learns more from rejections. Learned rules are not saved. */
 function slurmAt(known: SiteRules): BatchDriver {
   let rules = known;
   const submit = (script: string, count: number, job: ResolvedJob): SubmitCommand => {
@@ -97,7 +97,7 @@ function slurmAt(known: SiteRules): BatchDriver {
     const { unset, ...command } = slurm.submit(script, count, job);
     const text = lines.join("\n");
     const onRefusal = (complaint: string): AfterRefusal => {
-      // Another submission has been refused meanwhile.
+      // Another rejection has changed the rules in the meantime, so retry with those.
       if (rules !== used) return { instead: submit(script, count, job) };
       const stricter = stricterRules(used, complaint, { lines, count });
       if (stricter === undefined) return { advice: adviceOn(complaint) };
@@ -119,14 +119,14 @@ const noMemory =
   "this site refuses memory options, so jobs get its default memory for their cores; " +
   "if calls need more, ask for more cores";
 
-/** In the words that make the caller submit fewer at once, without troubling the controller. */
+/** Returns an error whose wording makes the caller submit fewer jobs at once, without calling the controller. */
 function oneAtATime(): CommandError {
   const why = "job arrays are not allowed";
   const failure = { exitCode: null, transient: false, isMissing: false };
   return new CommandError({ argv: ["sbatch"], ...failure, stderr: why, why });
 }
 
-/** A plain job and its log are named like the first element of an array. */
+/** Converts a script for a non-array job, naming the job and its log like element 0 of an array. */
 const asPlainJob = (script: string): string =>
   script
     // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
@@ -137,7 +137,7 @@ const sbatch = (script: string, options: readonly string[]): SubmitCommand => ({
   submitsTo: "queue",
   argv: ["sbatch", "--parsable", ...options],
   stdin: script,
-  // With the first one it would not answer before the jobs have ended.
+  // With SBATCH_WAIT, sbatch would not return until the jobs had ended.
   unset: ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overriding(script)],
 });
 
@@ -147,9 +147,9 @@ function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): Job
   return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
 }
 
-// Jobs that have ended, or whose partition is hidden, are left out unless they are asked for, and
-// variables of the user's would leave out others. With `--jobs` it fails when it has forgotten them all,
-// and `--array` leaves elements out.
+// `--all` and `--states=all` include hidden partitions and ended jobs, and `SQUEUE_*` variables could
+// filter jobs out. We avoid `--jobs`, which fails if all the ids are unknown, and `--array`, which omits
+// some elements.
 const squeue = (refs: readonly JobRef[], format: string): Command => ({
   argv: ["squeue", "--me", "--all", "--states=all", "--noheader", ...clustersOf(refs), format],
   unset: ["SQUEUE_*"],
@@ -160,7 +160,7 @@ function clustersOf(refs: readonly JobRef[]): string[] {
   return clusters.size === 0 ? [] : [`--clusters=${[...clusters].join(",")}`];
 }
 
-// For sbatch a variable of the shell counts for more than a line of the script.
+// Environment variables that take precedence over a script's directives in sbatch.
 const overrides: readonly (readonly [directive: string, variable: string])[] = [
   ["-p ", "SBATCH_PARTITION"],
   ["-A ", "SBATCH_ACCOUNT"],
@@ -178,7 +178,7 @@ const overrides: readonly (readonly [directive: string, variable: string])[] = [
   ["--no-requeue", "SBATCH_REQUEUE"],
 ];
 
-/** Those that would undo what the script says; what it leaves open is theirs to say. */
+/** Returns the variables that would override this script's directives. The user's other variables still apply. */
 const overriding = (script: string): string[] =>
   overrides
     .filter(([directive]) => script.includes(`\n#SBATCH ${directive}`))

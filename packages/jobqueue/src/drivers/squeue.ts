@@ -1,5 +1,6 @@
-// Reads `squeue --json` of every release since 21.08: numbers plain or as `{ set, number }`, states
-// as one word or a list. A pending array is one record for many elements.
+// Parses the output of `squeue`, as JSON or text, and interprets SLURM's states and reasons. Supports the
+// JSON of all releases since 21.08: numbers may be plain or `{ set, number }`, and states a string or a
+// list. All pending elements of an array share one record.
 
 import { BatchOutputError, CommandError } from "../errors.js";
 import type { BatchState, JobRef, JobStatus } from "./driver.js";
@@ -9,7 +10,7 @@ import { type Fields, parseJson, textOf } from "./json.js";
 
 /** @throws BatchOutputError; CommandError if it could not reach the controller */
 export function parseSqueueJson(stdout: string): JobStatus[] {
-  // Of several clusters there is one answer each.
+  // With several clusters, squeue prints one JSON document for each.
   return stdout.split(/(?<=^\})\s*(?=^\{)/m).flatMap(parseAnswer);
 }
 
@@ -22,7 +23,7 @@ function parseAnswer(stdout: string): JobStatus[] {
   return (answer.jobs as Fields[]).flatMap(statusesOf);
 }
 
-// It succeeds even without a controller, and then its list of jobs is empty.
+// If the controller is unreachable, `squeue --json` still succeeds, with errors and an empty job list.
 function noAnswer(errors: readonly unknown[]): CommandError {
   const [{ description, error, source }] = errors as [Fields];
   const why = [description, error, source].map(textOf).filter((text) => text !== "");
@@ -45,16 +46,16 @@ function statusesOf(job: Fields): JobStatus[] {
   return refsOfRecord(job).map((ref) => withDetails({ ...base, ref }, job));
 }
 
-/** Adds what the short text format lacks. @param job - has the fields under their names in JSON */
+/** Adds the details that the short text format lacks. @param job - the fields, under their JSON names */
 function withDetails(status: JobStatus, job: Fields): JobStatus {
   const exit = exitOf(job.exit_code);
   const minutes = numberOf(job.time_limit);
   return {
     ...status,
     reason: launchAdvice(status.reason, exit.signal),
-    // Of an earlier run of the same job it says nothing.
+    // Ignore a preemption time from an earlier run of the same job.
     isPreempted: (timeOf(job.preempt_time) ?? 0) >= (status.startMs ?? Infinity),
-    // A job that runs has the exit status 0, and one that was killed has it as well.
+    // SLURM reports exit code 0 for running and killed jobs too.
     exitCode: status.state === "ended" && exit.signal === null ? exit.code : null,
     signal: exit.signal,
     restarts: numberOf(job.restart_cnt) ?? 0,
@@ -62,7 +63,7 @@ function withDetails(status: JobStatus, job: Fields): JobStatus {
   };
 }
 
-// An element that runs has an id of its own; only with the array's does it have our name.
+// A running array element has its own job id, but we identify it by the array's id and its index.
 function refsOfRecord(job: Fields): JobRef[] {
   const arrayId = numberOf(job.array_job_id) ?? 0;
   const id = String(numberOf(job.job_id) ?? "");
@@ -70,7 +71,7 @@ function refsOfRecord(job: Fields): JobRef[] {
   const jobId = String(arrayId);
   const waiting = textOf(job.array_task_string);
   if (waiting === "") return [{ jobId, index: numberOf(job.array_task_id) ?? 0 }];
-  // squeue shortens it with dots, unless SLURM_BITSTR_LEN=0 is in its environment.
+  // squeue truncates this list unless SLURM_BITSTR_LEN=0 is set.
   return indicesIn("squeue --json", waiting).map((index) => ({ jobId, index }));
 }
 
@@ -87,13 +88,13 @@ function timeOf(value: unknown): number | null {
   return seconds === null || seconds === 0 ? null : seconds * 1000;
 }
 
-/** One text, or `{ administrator, job, system }` in newer releases. */
+/** Reads a comment, which is a string, or `{ administrator, job, system }` in newer releases. */
 function commentOf(value: unknown): string {
   if (typeof value !== "object" || value === null) return textOf(value);
   return textOf((value as { job?: unknown }).job);
 }
 
-/** A raw wait status, or an object that has it taken apart. */
+/** Reads an exit status, which is either a raw wait status or an object with the code and signal. */
 function exitOf(value: unknown): { code: number | null; signal: number | null } {
   const raw = numberOf(value);
   if (raw !== null) return { code: (raw >> 8) & 0xff, signal: raw & 0x7f || null };
@@ -103,10 +104,10 @@ function exitOf(value: unknown): { code: number | null; signal: number | null } 
   return { code: numberOf(return_code), signal: signalNumber === 0 ? null : signalNumber };
 }
 
-// Reads `squeue` as text, for releases without JSON. The format is ours; `SLURM_TIME_FORMAT=%s` in
-// the environment makes times numbers.
+// The code below parses squeue's text output, for releases without usable JSON. Times are epoch seconds,
+// because we set `SLURM_TIME_FORMAT=%s`.
 
-/** Job or element, state, start, end, nodes, comment, reason; the reason last, it may hold `|`. */
+/** The columns are id, state, start, end, nodes, comment and reason. The reason is last as it may contain `|`. */
 export const squeueTextFormat = "%i|%T|%S|%e|%N|%k|%r";
 
 /** @throws BatchOutputError naming the line */
@@ -149,7 +150,7 @@ function statusesInLine(line: string): JobStatus[] {
   if (refs === null || rest.length === 0) {
     throw new BatchOutputError("squeue", line, "a line has other fields than those asked for");
   }
-  // Some releases add which signal it was.
+  // Some releases append the signal to `RaisedSignal`.
   const reason = rest
     .join("|")
     .trim()
@@ -166,7 +167,7 @@ function statusesInLine(line: string): JobStatus[] {
   return refs.map((ref) => ({ ...status, ref }));
 }
 
-/** `7`, `7_3`, or the elements of an array that wait: `7_[0-3,9%2]`. */
+/** Parses a job id: `7`, `7_3`, or the pending elements of an array, such as `7_[0-3,9%2]`. */
 function refsIn(id: string): JobRef[] | null {
   // A component of a heterogeneous job, such as `7+1`, is never one of ours.
   if (/^\d+\+\d+$/.test(id)) return [];
@@ -183,10 +184,7 @@ function timeInText(text: string | undefined): number | null {
   return Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : null;
 }
 
-/**
- * Base states, and the flags that change what these mean. Others, such as `UPDATE_DB`, say nothing of
- * where a job stands.
- */
+/** SLURM's base states, and the flags that override them. Other flags, such as `UPDATE_DB`, are irrelevant. */
 const meanings: Readonly<Record<string, Meaning>> = {
   PENDING: now("pending"),
   REQUEUED: now("pending"),
@@ -214,10 +212,10 @@ const meanings: Readonly<Record<string, Meaning>> = {
   PREEMPTED: ended("preempted"),
 };
 
-/** What SLURM gives as the signal of a job whose output it could not open. */
+/** The signal number that SLURM reports when it cannot open a job's output file. */
 const noOutputSignal = 53;
 
-/** Jobs that end so have not begun, and leave no output that could say why. */
+/** Adds advice if the output file could not be opened, since such a job leaves no log to explain its failure. */
 const launchAdvice = (reason: string, signal: number | null): string =>
   signal === noOutputSignal
     ? `${reason}: the node cannot write to the folder of the job's output, which is below ACME_HOME ` +
@@ -225,7 +223,7 @@ const launchAdvice = (reason: string, signal: number | null): string =>
       "export ACME_HOME=$SCRATCH/.acme"
     : reason;
 
-/** Several words at once are a base state with flags; the flag that keeps a job alive wins. */
+/** Interprets a base state and its flags. Any flag that shows the job as still active overrides a final state. */
 function slurmMeaning(words: readonly string[], reason: string) {
   const { state, outcome } = meaningOf(words, reason);
   const advice = state === "pending" ? adviceFor(reason.split(",")[0]?.trim() ?? "") : undefined;
@@ -239,7 +237,7 @@ function slurmMeaning(words: readonly string[], reason: string) {
 }
 
 function meaningOf(words: readonly string[], reason: string): Meaning {
-  // In a federation another cluster runs it, and this one knows no more.
+  // REVOKED means that another cluster of the federation is running the job.
   if (words.includes("REVOKED")) return now("running");
   const all = words.flatMap((word) => meanings[word.toUpperCase()] ?? []);
   const order: BatchState[] = ["ending", "held", "pending", "starting", "running", "ended"];
@@ -248,8 +246,8 @@ function meaningOf(words: readonly string[], reason: string): Meaning {
   return meaning.state === "pending" && /^JobHeld/.test(reason) ? now("held") : meaning;
 }
 
-// Of these reasons SLURM's own documentation says that nothing but a change of the request, or of
-// the cluster's configuration, will end the wait. The words alone tell few people what to change.
+// Pending reasons that, according to SLURM's documentation, last until the request or the site's
+// configuration changes. Each has an explanation, since few users understand the reason codes.
 const hopeless: ReadonlyMap<string, string> = new Map([
   [
     "PartitionConfig",
@@ -271,7 +269,7 @@ const hopeless: ReadonlyMap<string, string> = new Map([
   ["DependencyNeverSatisfied", "a job that it depends on has failed"],
 ]);
 
-/** Undefined: the wait may end by itself. */
+/** Explains a reason that blocks a job permanently. Returns undefined if the job may still start. */
 function adviceFor(reason: string): string | undefined {
   const known = hopeless.get(reason);
   if (known !== undefined) return known;
@@ -282,7 +280,7 @@ function adviceFor(reason: string): string | undefined {
   if (who === undefined) return undefined;
   const giver = who === "Assoc" ? "your account" : "the quality of service";
   if (limit === "Min") return `${giver} does not accept jobs this small (${what})`;
-  // Limits of a user or an account leave room again when other jobs end.
+  // Per-user and per-account limits are temporary, since they free up when other jobs end.
   if (each === undefined) return undefined;
   if (what === "WallDuration")
     return `${giver} does not allow jobs this long; give a shorter walltime`;

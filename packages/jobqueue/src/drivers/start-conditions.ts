@@ -22,7 +22,7 @@ function withoutPbsConditions(line: string): string {
   });
 }
 
-/** `singleton` is no condition for the start: it keeps jobs of one name from running at the same time. */
+/** Keeps `singleton`, which is not a start condition: it stops jobs with the same name from running at once. */
 const onlySingleton = (dependency: string): string =>
   /\bsingleton\b/.test(dependency) ? "--dependency=singleton" : "";
 
@@ -42,7 +42,7 @@ const removers: Readonly<Partial<Record<BatchSystem, (line: string) => string>>>
   htcondor: (line) => (/^\s*deferral_time\s*=/i.test(line) ? "" : line),
 };
 
-/** The directives for jobs that follow once the first one has started. */
+/** Returns the directives to use once the first job has started. */
 export function withoutStartConditions(
   system: BatchSystem,
   directives: readonly string[],

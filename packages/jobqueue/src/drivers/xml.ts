@@ -1,5 +1,4 @@
-// XML that commands print, as elements. Loaded when it is needed: few have a system that prints it, and
-// all import this package.
+// Parses the XML output of commands. The parser is loaded on demand, since few batch systems need it.
 import { createRequire } from "node:module";
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
@@ -8,9 +7,10 @@ const require = createRequire(import.meta.url);
 const library = () => require("@rgrove/parse-xml") as typeof import("@rgrove/parse-xml");
 
 /**
- * The outermost element.
+ * Parses a command's output and returns the root element.
  *
- * @throws BatchOutputError also when the text was cut, which would let jobs look as if they were over
+ * @throws BatchOutputError if it is invalid or truncated. Truncation would otherwise make jobs seem to have
+ *   ended.
  */
 export function rootOf(command: string, stdout: string, name: string): XmlElement {
   const xml = library();

@@ -1,5 +1,5 @@
-// Checks the options of a cluster beside those of its jobs before anything is started: a wrong one would
-// count for nothing, or end the start halfway. Must not know what they do.
+// Validates the cluster-level options before anything is started. An invalid option would otherwise be
+// ignored, or would make the start fail halfway.
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
 import { wholeNumber, wrong } from "./settings.js";

@@ -1,5 +1,5 @@
-// The options of one job, as users give them. Every one may also come from the configuration,
-// under dask-jobqueue's name for it; what they come to is a `ResolvedJob`.
+// The options of a batch job, and their resolved form `ResolvedJob`. Options may also come from the
+// configuration, under dask-jobqueue's names.
 
 /** Options of a cluster's batch jobs. Defaults come from the configuration. */
 export interface JobOptions {
@@ -68,11 +68,11 @@ export interface JobOptions {
         readonly workers: number;
         /** The interpreter on the nodes, which has `distributed`; default `"python3"`. */
         readonly executable?: string | undefined;
-        /** Default 1. */
+        /** Tasks that each worker runs at once; default 1. */
         readonly threadsPerWorker?: number | undefined;
       }
     | undefined;
-  /** Absolute path of node on the nodes; default: this process's own. */
+  /** Absolute path of the Node executable on the compute nodes; default: that of this process. */
   nodePath?: string | undefined;
   /** Whether the batch system may requeue a job after preemption or node failure. */
   requeue?: boolean | undefined;
@@ -96,13 +96,13 @@ export interface ResolvedJob {
   readonly jobName: string;
   readonly cores: number;
   readonly processes: number;
-  /** Of the whole job; null: no memory is asked for and workers have no limit. */
+  /** Memory of the whole job. If null, none is requested and workers have no limit. */
   readonly memoryBytes: number | null;
   readonly queue: string | null;
   readonly account: string | null;
   readonly project: string | null;
   readonly walltimeMs: number | null;
-  /** As it was written; null: made from `walltimeMs`. */
+  /** The time limit as the user wrote it. If null, it is formatted from `walltimeMs`. */
   readonly walltime: string | null;
   readonly jobCpu: number | null;
   readonly jobMemory: string | null;
@@ -124,7 +124,7 @@ export interface ResolvedJob {
   readonly nanny: boolean;
   readonly workerExtraArgs: readonly string[];
   readonly nodePath: string;
-  /** Workers of Python's beside ours; null: none. */
+  /** Python workers to run alongside acme's, or null for none. */
   readonly python: PythonJob | null;
   readonly requeue: boolean;
   readonly resources: Readonly<Record<string, number>>;
@@ -143,7 +143,7 @@ interface PythonJob {
   readonly threadsPerWorker: number;
 }
 
-/** The memory that the batch system is asked for; null: none. */
+/** Returns the memory to request from the batch system, or null for none. */
 export const requestedBytes = ({ memoryBytes, coordinatorBytes = 0 }: ResolvedJob) =>
   memoryBytes === null ? null : memoryBytes + coordinatorBytes;
 
@@ -151,17 +151,20 @@ export const requestedBytes = ({ memoryBytes, coordinatorBytes = 0 }: ResolvedJo
 export const threadsPerWorker = (job: ResolvedJob): number =>
   Math.max(1, Math.floor(job.cores / job.processes));
 
-/** Cores that one task may use: those asked for, shared out among all that run at once. */
+/** Returns the cores per task: the requested cores divided by the number of concurrent tasks. */
 export const coresPerTask = (job: ResolvedJob): number =>
   Math.max(1, Math.floor((job.jobCpu ?? job.cores) / (job.processes * threadsPerWorker(job))));
 
-/** The Python workers that one job more would bring. */
+/** The Python workers that each additional job provides. */
 interface ExpectedPython extends Pick<PythonJob, "workers" | "threadsPerWorker"> {
-  /** Their names tell their job; if not, any Python worker may be of this cluster. */
+  /** Whether their names identify their job. If not, any Python worker may belong to this cluster. */
   readonly areNamed: boolean;
 }
 
-/** A prologue may start anything: its Python workers are taken to be as many and as large as ours. */
+/**
+ * Estimates a job's Python workers. A prologue may start some, which are assumed to match ours in number
+ * and size.
+ */
 export function expectedPython(job: ResolvedJob): ExpectedPython | null {
   if (job.python !== null) return { ...job.python, areNamed: true };
   if (job.prologue.length === 0) return null;

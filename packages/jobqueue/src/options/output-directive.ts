@@ -1,19 +1,21 @@
-// What directives of users say of a SLURM job's own output. The folder counts: files in it are named
-// by array and index, so that they can be found again. Must not look whether it is there.
+// Extracts `--output` from a user's SLURM directives. Only its folder is used: we name the files by job id
+// and array index, so that we can find them again.
 import { dirname } from "node:path";
 import { JobOptionError } from "../errors.js";
 
 const outputOption = /^(--output|-o)(?![\w-])/;
 
 export interface OutputChoice {
-  /** False: nowhere; null: nothing is said of it. */
+  /** The log folder. False if output is discarded, and null if no directive specifies it. */
   readonly folder: string | false | null;
   /** All other directives. */
   readonly rest: readonly string[];
 }
 
 /**
- * @param name - of the option that has these lines, for errors
+ * Separates the output directive from the others.
+ *
+ * @param name - the option that contains the lines, for error messages
  * @throws JobOptionError
  */
 export function takeOutput(name: string, lines: readonly string[]): OutputChoice {
@@ -21,7 +23,7 @@ export function takeOutput(name: string, lines: readonly string[]): OutputChoice
   if (line === undefined) return { folder: null, rest: lines };
   const path = /^(?:--output|-o)(?:=|\s+)["']?([^"']+)["']?$/.exec(line)?.[1];
   if (path === undefined) throw new JobOptionError(name, `${line} is not --output=PATH`);
-  // Folders named by what SLURM fills in are not known yet: the one above them is.
+  // If a folder's name contains a SLURM pattern such as `%j`, use the nearest parent without one.
   const folder = path === "/dev/null" ? false : dirname(`${path.replace(/%.*/, "")}x`);
   return { folder, rest: lines.filter((each) => !outputOption.test(each)) };
 }

@@ -1,5 +1,5 @@
-// From options and configuration to one resolved job: options win, then `jobqueue.<system>` in the
-// configuration, by dask-jobqueue's names, then what is built in. Looks nothing up by itself.
+// Resolves the settings of a job. Options take precedence over `jobqueue.<system>` in the configuration,
+// which uses dask-jobqueue's names, and that takes precedence over the built-in defaults.
 
 import type { Config } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
@@ -26,17 +26,17 @@ import { readWalltime } from "./walltime.js";
 interface ResolveContext {
   readonly system: BatchSystem;
   readonly config: Config;
-  /** Absolute path of this process's node. */
+  /** Absolute path of this process's Node executable. */
   readonly nodePath: string;
-  /** Where the jobs' own output goes unless said otherwise. */
+  /** The default folder for job logs. */
   readonly logDirectory: string;
-  /** What `~` stands for at the beginning of a path: no batch system fills it in. */
+  /** The folder that replaces a leading `~` in paths, which batch systems do not expand. */
   readonly homeDir: string;
-  /** Variables of this process, some of which are settings of a batch system; default: none. */
+  /** Environment variables, for batch system settings such as `PBS_ACCOUNT`; default: none. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
-/** Under which names dask-jobqueue keeps each option; the first that is set counts. */
+/** The configuration keys of each option, as in dask-jobqueue. The first key that is set is used. */
 export const jobSettings: { readonly [K in keyof JobOptions]-?: readonly string[] } = {
   cores: ["cores"],
   memory: ["memory"],
@@ -63,7 +63,7 @@ export const jobSettings: { readonly [K in keyof JobOptions]-?: readonly string[
   env: ["env"],
   deathTimeout: ["death-timeout"],
   nanny: ["nanny"],
-  // dask's own are arguments of another program; ours stand under a name of ours.
+  // Dask's `worker-extra-args` are meant for `dask worker`, so acme uses a separate key.
   workerExtraArgs: ["acme-worker-extra-args"],
   nodePath: ["node-path"],
   python: ["python-workers"],
@@ -77,7 +77,7 @@ export const jobSettings: { readonly [K in keyof JobOptions]-?: readonly string[
   useStdin: ["use-stdin"],
 };
 
-/** What setup functions say of a worker, and clusters of a job. */
+/** Maps the option names of the setup functions to those of clusters, for error messages. */
 export const namesInSetups: ReadonlyMap<string, keyof JobOptions> = new Map([
   ["coresPerWorker", "cores"],
   ["memPerWorker", "memory"],
@@ -85,7 +85,7 @@ export const namesInSetups: ReadonlyMap<string, keyof JobOptions> = new Map([
   ["partition", "queue"],
 ]);
 
-/** What users may give; that of the cluster itself does not get here. */
+/** All valid option names. The caller has already removed the cluster-level options. */
 const known = [...Object.keys(clusterOnly), ...Object.keys(jobSettings)];
 
 /**
@@ -142,7 +142,7 @@ function requested(find: Find) {
 
 const withAccounts: readonly BatchSystem[] = ["slurm", "pbs", "moab"];
 
-/** There `project` is what accounts were called before, and still is in files of many sites. */
+/** Resolves account and project. For `withAccounts`, `project` is an old name for `account` that sites still use. */
 function accounting(find: Find, { system, env = {} }: ResolveContext) {
   const account = optionalText(find("account"));
   const project = optionalText(find("project"));
@@ -151,7 +151,7 @@ function accounting(find: Find, { system, env = {} }: ResolveContext) {
   return { account: account ?? (ofShell || project), project: null };
 }
 
-/** A number of seconds in a program; in a file of settings, whatever the batch system takes it for. */
+/** A numeric walltime means seconds in a program, but the batch system's own unit in the configuration. */
 const inItsUnits = ({ name, value }: Found): Found =>
   typeof value === "number" && name !== "walltime" ? { name, value: `${value}` } : { name, value };
 
@@ -176,7 +176,7 @@ function around(find: Find, shebang = "#!/usr/bin/env bash") {
   };
 }
 
-/** Where sbatch is told to write, it will: the files are looked for there. */
+/** Uses the folder of a user's `--output` directive as the log directory. */
 function ofOutput(directives: Found): Pick<ResolvedJob, "directives"> & Partial<ResolvedJob> {
   const { folder, rest } = takeOutput(directives.name, readDirectives(directives));
   if (folder === null) return { directives: rest };
@@ -228,7 +228,7 @@ export function configuredJob(system: BatchSystem, config: Config) {
     jobName: optionalText(find("jobName")),
     account: optionalText(find("account")) ?? optionalText(find("project")),
     memoryBytes: readBytes(find("memory")),
-    /** The request is written out, so that nothing can be added to it. */
+    /** Whether the memory request is given verbatim, so that nothing can be added to it. */
     isMemoryFixed: (find("jobMemory").value ?? find("resourceSpec").value) !== null,
   };
 }
@@ -243,7 +243,7 @@ function lookUp(
   for (const key of jobSettings[name]) {
     const path = `jobqueue.${context.system}.${key}`;
     const value = context.config.get<unknown>(path, null);
-    // An empty list under the new name leaves the old name its chance, as in dask-jobqueue.
+    // As in dask-jobqueue, an empty list under the new key falls back to the old key.
     if (value === null || (Array.isArray(value) && value.length === 0)) continue;
     return { name: path, value };
   }

@@ -1,5 +1,5 @@
-// Where the scheduler listens if the program does not say: dask-jobqueue's `scheduler-options` of the
-// configuration, else the workers' interface, as there. Must not know what this machine has.
+// Fills in the scheduler's host, port and interface from `scheduler-options` in the configuration. As in
+// dask-jobqueue, the interface defaults to that of the workers.
 import type { Config } from "@acme/config";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";

@@ -1,9 +1,9 @@
-// Reads single values that came from options or from the configuration, and says which one is
-// wrong. Knows no option by name.
+// Validates and converts individual values from options or the configuration, with errors that name the
+// setting.
 import { parseBytes, parseDurationMs } from "@acme/config";
 import { JobOptionError } from "../errors.js";
 
-/** A value and the name that it was given under; null: it was not given. */
+/** A value and the name of its option or setting. The value is null if it was not given. */
 export interface Found {
   readonly name: string;
   readonly value: unknown;
@@ -29,7 +29,7 @@ export function readFlag({ name, value }: Found): boolean | null {
   throw wrong(name, value, "true or false");
 }
 
-/** A list of lines; one text is a list of one. */
+/** Reads a list of lines. A single string counts as a list with one element. */
 export function readLines({ name, value }: Found): string[] {
   if (value === null) return [];
   const list = typeof value === "string" ? [value] : value;
@@ -40,7 +40,7 @@ export function readLines({ name, value }: Found): string[] {
   });
 }
 
-/** Lines; sites have names and values for HTCondor, which are lines of `name = value`. */
+/** Reads directives. A mapping, as sites use for HTCondor, becomes `name = value` lines. */
 export function readDirectives(found: Found): string[] {
   const { value } = found;
   if (value === null || typeof value !== "object" || Array.isArray(value)) return readLines(found);
@@ -49,10 +49,10 @@ export function readDirectives(found: Found): string[] {
   return Object.entries(entriesOf(found, read, "text")).map(([name, text]) => `${name} = ${text}`);
 }
 
-/** Whoever says less by a plain number has forgotten the unit, and no worker would start. */
+/** A bare number below this is rejected: the user has forgotten the unit, and no worker could start. */
 const leastBytes = 1024 ** 2;
 
-/** Bytes; null: not given, or false, which asks for none. */
+/** Reads a size in bytes. Returns null if it is unset or false. */
 export function readBytes({ name, value }: Found): number | null {
   if (value === null || value === false) return null;
   if (typeof value !== "number" || value >= leastBytes || value < 0) {
@@ -67,7 +67,7 @@ export function readDurationMs({ name, value }: Found): number | null {
   return parseOption(name, () => parseDurationMs(value as string | number));
 }
 
-/** Variables of a shell; numbers are as good as texts there. */
+/** Reads environment variables, converting numbers to strings. */
 export function readVariables(found: Found): Record<string, string> {
   const read = (value: unknown) =>
     typeof value === "string" || typeof value === "number" ? String(value) : null;

@@ -1,6 +1,5 @@
-// Time limits as people write them: by the rules of their batch system, in which `90` or `12:00` may be
-// anything from seconds to hours; as SLURM writes days (`1-12:00`); and as we write durations
-// (`"90 min"`). Must not know how a system is told.
+// Parses time limits. Accepts the batch system's own format, in which the unit of `90` or `12:00` may be
+// anything from seconds to hours, SLURM's format with days (`1-12:00`), and acme's durations (`"90 min"`).
 
 import { parseDurationMs } from "@acme/config";
 import type { TimeForm } from "../drivers/driver.js";
@@ -12,9 +11,9 @@ const unlimited = /^(unlimited|infinite|infinity)$/i;
 const clock = /^(?:(\d+)-)?(\d*(?::\d*){0,3})$/;
 
 interface Walltime {
-  /** The text, if the batch system reads it as it is; null: it has to be written anew. */
+  /** The original text if the batch system accepts it. Null if it must be reformatted. */
   readonly walltime: string | null;
-  /** Null: no limit is asked for, or only the batch system knows how long it is. */
+  /** Null if there is no limit, or only the batch system can interpret it. */
   readonly walltimeMs: number | null;
 }
 
@@ -44,11 +43,11 @@ export function readWalltime({ name, value }: Found, form: TimeForm): Walltime {
 const sum = (parts: string, units: readonly number[]): number =>
   parts.split(":").reduce((ms, part, at) => ms + Number(part) * (units[at] ?? 0), 0);
 
-/** With days the parts count from hours, however many there are. */
+/** Parses a limit with days. The part after the days always starts with hours. */
 const daysMs = (days: string, parts: string): number =>
   Number(days) * dayMs + sum(parts, [hourMs, minuteMs, secondMs]);
 
-/** @returns null if the system has no such text, and nobody else could say what it means */
+/** Parses a limit without days. Returns null for an ambiguous `12:00` that the batch system does not define. */
 function clockMs(parts: string, { numberMs, firstOfTwoMs }: TimeForm): number | null {
   const count = parts.split(":").length;
   if (count === 1) return sum(parts, [numberMs]);

@@ -1,5 +1,5 @@
-// How the processes of a runner meet: a file that holds where the scheduler is and of which run it
-// is, so that what an earlier run of the same job has left is not believed. Starts nothing.
+// Lets a runner's processes find the scheduler through its contact file. The file identifies its run, so
+// one left by an earlier run of the same job is ignored.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Contact, readContactFile } from "@acme/credentials";
@@ -10,12 +10,12 @@ import { type RunIdentity, runnerDefaults } from "./world.js";
 
 export interface Meeting {
   readonly path: string;
-  /** Of which run the file has to be. */
+  /** The run that must have written the file. */
   readonly run: RunIdentity;
   readonly timeoutMs: number;
 }
 
-/** @throws RunnerTimeoutError, saying what was there instead */
+/** Waits for the contact file. @throws RunnerTimeoutError with the reason why the last check failed */
 export async function awaitScheduler({ path, run, timeoutMs }: Meeting): Promise<Contact> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
@@ -28,7 +28,7 @@ export async function awaitScheduler({ path, run, timeoutMs }: Meeting): Promise
   }
 }
 
-/** A text says what is not as it has to be. */
+/** Returns the contact, or a string that explains why the file cannot be used. */
 function lookAt(path: string, run: RunIdentity): Contact | string {
   const remedy = "All processes must see its folder: give another one by schedulerFile";
   if (!existsNow(path)) return `there is no ${path}. ${remedy}`;

@@ -1,5 +1,5 @@
-// The process of a runner that becomes the scheduler: it lives until the client says that all is
-// over, or is gone. Must not know what the client computes.
+// The scheduler process of a `SLURMRunner`. It runs until the client reports that it has finished, or
+// disappears.
 
 import { formatAddress, type Security } from "@acme/comm";
 import {
@@ -18,9 +18,9 @@ import { WorldWatch } from "./world-watch.js";
 export interface SchedulerRole {
   readonly world: RunnerWorld;
   readonly options: RunnerOptions;
-  /** Where the others look. */
+  /** Path of the contact file that the other processes wait for. */
   readonly path: string;
-  /** Whether there is to be a client that says when all is over. */
+  /** Whether the runner has a client process, whose end shuts the cluster down. */
   readonly hasClient: boolean;
   readonly signal: AbortSignal;
   readonly say: (text: string) => void;
@@ -56,7 +56,7 @@ async function start(role: SchedulerRole, directory: PassingCluster): Promise<Sc
   const { id, address, addresses, httpPort, httpHost } = scheduler;
   const about = { id, address, addresses, httpPort, httpHost, folder };
   try {
-    // Its own directory first: whoever finds the other file may look there at once.
+    // Write to the cluster directory first, since processes read it as soon as they find the other file.
     for (const file of [files.contact, path]) {
       writeContactFile(file, { ...about, ...identityOf(world) });
     }

@@ -1,5 +1,5 @@
-// One program that `srun -n N` starts N times: the first process becomes the scheduler, the second
-// runs the user's part, the others become workers. Who does what is read in world.ts.
+// Forms a cluster from a program that `srun -n N` starts N times. The first process becomes the scheduler,
+// the second runs the user's code, and the others become workers. world.ts assigns the roles.
 
 import { resolve } from "node:path";
 import { Client, setCurrentClient } from "@acme/client";
@@ -60,8 +60,8 @@ export class SLURMRunner {
     const unknown = unknownOption(options, ["client", ...Object.keys(runnerOptions)]);
     if (unknown !== undefined) throw new JobOptionError(unknown.name, unknown.why);
     const world = readWorld(process.env, hasClient);
-    // Jobs may be sent it before their end (`--signal`). Node would open its debugger, through which
-    // everybody on this node could run code as this user.
+    // Jobs may receive SIGUSR1 before they end (`--signal`). Without a handler, Node would open its
+    // debugger, through which any user of this node could run code as this user.
     if (options.handleSignals !== false || world.role !== "client") process.on("SIGUSR1", () => {});
     const { schedulerFile = runnerDefaults.schedulerFile } = options;
     const path = resolve(fillIn(schedulerFile, world));
@@ -91,14 +91,14 @@ class Run {
       setCurrentClient(client);
       return await main(client, this.#world);
     } finally {
-      // Before the client is gone, which would be taken for its end. A scheduler that is gone
-      // already needs no telling.
+      // Report completion before disconnecting, which would otherwise look like a crash. Ignore the error
+      // if the scheduler has already exited.
       await sayWord("over", address, security).catch(() => {});
       await client.close();
     }
   }
 
-  /** @returns the exit code of a process that never goes on */
+  /** Runs the scheduler or worker role, and returns the process's exit code. */
   async other(hasClient: boolean): Promise<number> {
     const leave = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM", "SIGUSR2"] as const) {
@@ -129,7 +129,7 @@ class Run {
   }
 }
 
-/** Names of all options: the compiler sees that none is missing. */
+/** The names of all options. `satisfies` ensures that none is missing. */
 const runnerOptions = {
   schedulerFile: true,
   timeoutMs: true,

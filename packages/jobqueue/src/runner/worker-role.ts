@@ -1,5 +1,5 @@
-// A process of a runner that becomes a worker: it runs `acme-worker` and ends as that ends. Signals
-// reach that by themselves, since SLURM sends them to every process.
+// A worker process of a `SLURMRunner`. It runs `acme-worker` and exits with it. Signals need no forwarding,
+// since SLURM sends them to every process.
 import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import type { Contact } from "@acme/credentials";

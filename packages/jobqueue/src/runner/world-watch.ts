@@ -1,11 +1,11 @@
-// What the scheduler's process of a runner waits for: the word of the client that all is over, or that
-// the client is gone; and before it ends, that no worker comes to a closed door.
+// Decides when a runner's scheduler may exit: after the client has finished or disappeared, and every
+// worker has connected.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool, type Security } from "@acme/comm";
 import type { SchedulerServer } from "@acme/scheduler/host";
 import { runnerDefaults } from "./world.js";
 
-/** Where the client says what it does, for all who can reach the scheduler. */
+/** The scheduler metadata key under which the client reports its progress. */
 const wordKey = "acme-runner";
 
 export type ClientWord = "begun" | "over";
@@ -33,7 +33,7 @@ interface Sight {
 
 export interface WatchOptions {
   readonly nWorkers: number;
-  /** For workers and client to come. */
+  /** How long to wait for the workers and the client to connect. */
   readonly timeoutMs: number;
 }
 
@@ -57,10 +57,10 @@ export class WorldWatch {
     void this.#pool.close();
   }
 
-  /** Resolves when there is nothing to wait for, and every worker has been there once. */
+  /** Resolves once the client has ended, and all workers have connected or the timeout has passed. */
   async over(): Promise<"over" | "client gone"> {
     const end = await this.#clientEnd();
-    // A worker that came later would look for a scheduler until its patience is over.
+    // A late worker would otherwise keep waiting for the scheduler until its own timeout.
     while (this.#mostWorkers < this.#options.nWorkers && performance.now() < this.#lateMs) {
       if (this.#stopped.signal.aborted) break;
       await this.#look();

@@ -1,5 +1,5 @@
-// The processes that one `srun` started, and which of them this one is, from SLURM's environment.
-// Must not know what the roles do.
+// Reads this process's rank, role and resources from the environment that `srun` sets. Also defines the
+// options of `SLURMRunner`.
 import { NotUnderSrunError, WorldTooSmallError } from "../errors.js";
 
 export type Role = "scheduler" | "client" | "worker";
@@ -45,9 +45,9 @@ function roleOf(rank: number, hasClient: boolean): Role {
   return rank === 1 && hasClient ? "client" : "worker";
 }
 
-/** What no other run has: job numbers stay when a job is started anew. */
+/** Identifies one run. The restart count is needed because a requeued job keeps its id. */
 export interface RunIdentity {
-  /** Of the job and the step. */
+  /** The job id and step id, as `job.step`. */
   readonly jobId: string;
   readonly restarts: number;
 }
@@ -57,7 +57,7 @@ export const identityOf = ({ jobId, stepId, restarts }: RunnerWorld): RunIdentit
   restarts,
 });
 
-/** `{job_id}` and `{step_id}` filled in. */
+/** Substitutes `{job_id}` and `{step_id}` in a path. */
 export function fillIn(path: string, { jobId, stepId }: RunnerWorld): string {
   const values = new Map([
     ["job_id", jobId],
@@ -66,14 +66,14 @@ export function fillIn(path: string, { jobId, stepId }: RunnerWorld): string {
   return path.replace(/\{(\w+)\}/g, (all, name) => values.get(name) ?? all);
 }
 
-/** What SLURM has given to each process: cores, and memory if it counts that. */
+/** Returns the cores and memory allocated to each process. The memory is null if SLURM does not allocate it. */
 export function shareOf(env: Environment): { cores: number; memoryMib: number | null } {
   const cores = Math.max(1, Number(env.SLURM_CPUS_PER_TASK ?? 1));
   const perCpu = Number(env.SLURM_MEM_PER_CPU ?? 0);
   if (perCpu > 0) return { cores, memoryMib: perCpu * cores };
   const perNode = Number(env.SLURM_MEM_PER_NODE ?? 0);
   if (perNode === 0) return { cores, memoryMib: null };
-  // `2(x3),1`: the fullest node counts.
+  // The variable looks like `2(x3),1`. Use the node with the most tasks.
   const counts = (env.SLURM_STEP_TASKS_PER_NODE ?? "1").replace(/\(x\d+\)/g, "").split(",");
   return { cores, memoryMib: Math.floor(perNode / Math.max(1, ...counts.map(Number))) };
 }
@@ -110,10 +110,10 @@ export interface RunnerOptions {
 export const runnerDefaults = Object.freeze({
   schedulerFile: "scheduler-{job_id}.{step_id}.json",
   timeoutMs: 120_000,
-  /** Between two looks for the scheduler file. */
+  /** Interval between checks for the scheduler file. */
   lookMs: 200,
-  /** Between two looks of the scheduler's process at who is there. */
+  /** Interval at which the scheduler process checks which clients and workers are connected. */
   watchMs: 500,
-  /** After the scheduler has given up its client, which it does not do at once. */
+  /** How long to wait after the scheduler has dropped the client, which it does only after its own delay. */
   clientGoneMs: 2_000,
 });

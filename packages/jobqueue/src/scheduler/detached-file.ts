@@ -1,5 +1,5 @@
-// What a cluster leaves behind for the process that takes it over: one file in the cluster's
-// directory. Whoever renames it has the cluster; nobody else can then.
+// Saves a detached cluster's state in a file in its directory. A process attaches by renaming that file, so
+// only one process can succeed.
 
 import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -40,7 +40,7 @@ export interface SavedCluster {
   readonly contact: ClusterContact;
   readonly place: "job" | "elsewhere";
   readonly scheduler: JobRef | null;
-  /** The job that follows the scheduler's; undefined: none does. */
+  /** The job that replaces the scheduler's job at its time limit. Undefined if it is not replaced. */
   readonly nextScheduler?: { readonly script: string; readonly job: ResolvedJob } | undefined;
   readonly isPlain: boolean;
   readonly job: ResolvedJob;
@@ -56,11 +56,11 @@ const prefix = "detached-";
 export const markerOf = ({ folder, tag }: ClusterContact): string =>
   join(folder, `${prefix}${tag.replaceAll(/[^\w.-]/g, "_")}.json`);
 
-/** JSON would make null of a time without end, which counts as no time at all. */
+/** Replaces Infinity, which JSON would turn into null and so into a timeout of zero. */
 const finite = (_name: string, value: unknown): unknown =>
   value === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : value;
 
-/** Nobody sees half of it. */
+/** Writes the state file atomically, and returns its path. */
 export function leaveCluster(saved: SavedCluster): string {
   const marker = markerOf(saved.contact);
   const fresh = `${marker}.${process.pid}.tmp`;
@@ -69,7 +69,7 @@ export function leaveCluster(saved: SavedCluster): string {
   return marker;
 }
 
-/** The one cluster that was left in a directory. @throws DetachError */
+/** Returns the path of the only state file in a directory. @throws DetachError if there is not exactly one */
 export function markerIn(folder: string): string {
   const names = namesInCluster(folder).filter(
     (name) => name.startsWith(prefix) && name.endsWith(".json"),
@@ -79,7 +79,7 @@ export function markerIn(folder: string): string {
   throw new DetachError(`There is ${what} in ${folder}: give what detach() returned`);
 }
 
-/** The batch system of a cluster that was left. */
+/** Reads the batch system from a state file. */
 export function systemAt(marker: string): BatchSystem {
   return (JSON.parse(readFileSync(marker, "utf8")) as SavedCluster).contact.system;
 }
@@ -94,13 +94,13 @@ function namesInCluster(folder: string): string[] {
 
 interface TakenCluster {
   readonly saved: SavedCluster;
-  /** Puts it back, for the next one. */
+  /** Restores the state file, so that another process can attach. */
   putBack(): void;
-  /** It is ours for good. */
+  /** Removes the state file, which completes the takeover. */
   keep(): void;
 }
 
-/** @throws DetachError if somebody else has it, or it was never left */
+/** Claims a state file. @throws DetachError if another process has claimed it, or it does not exist */
 export function takeCluster(marker: string): TakenCluster {
   const mine = `${marker}.${randomUUID()}.taken`;
   try {

@@ -1,5 +1,5 @@
-// A scheduler that somebody else started: found by its address or its cluster, watched, and left
-// alone in the end.
+// Uses a scheduler that was started separately. It is found by address or cluster name, monitored, and left
+// running when the cluster closes.
 
 import { randomBytes } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
@@ -11,7 +11,7 @@ import { SchedulerWatch } from "./scheduler-watch.js";
 
 export type Elsewhere = { readonly address: string } | { readonly contact: string };
 
-/** @throws NoCredentialsError, ContactFileError, and what is wrong with credentials that are there */
+/** @throws NoCredentialsError, ContactFileError; the errors of `openClusterDirectory` */
 export function accessTo(place: Elsewhere): Access {
   if ("address" in place) return accessByAddress(place.address);
   const { contact } = place;
@@ -35,8 +35,8 @@ export async function schedulerElsewhere({ address, security }: Access): Promise
   return { place: "elsewhere", address, dashboardLink: null, ref: null, ...end };
 }
 
-// What is known of a cluster whose scheduler somebody else started. Several may have their workers
-// there, so the tag of our jobs is our own.
+// Returns the directory and job tag to use with an external scheduler. The tag is made unique, because
+// several clusters may share that scheduler.
 export function foreignCluster({ directory, address }: Access): {
   directory: ClusterPlace;
   tag: string;

@@ -1,6 +1,6 @@
-// A scheduler in a job of its own: submitted first, found through the contact file that it writes
-// into the cluster's directory. A file of another job, or of an earlier life of this one, is not
-// trusted, and neither is one whose scheduler does not answer.
+// Runs the scheduler in its own batch job, and finds it through the contact file that it writes to the
+// cluster directory. The file is ignored if it comes from another job, predates a requeue, or names a
+// scheduler that does not answer.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
@@ -27,7 +27,7 @@ export interface SchedulerJobParts {
   readonly watchdog: JobWatch;
   readonly job: ResolvedJob;
   readonly script: string;
-  /** Marks it in the queue. */
+  /** The tag that identifies the job in the queue. */
   readonly tag: string;
   readonly directory: ClusterDirectory;
   readonly security: Security | undefined;
@@ -36,7 +36,7 @@ export interface SchedulerJobParts {
   readonly onWaiting: (text: string) => void;
 }
 
-/** Resolves when it answers. @throws SubmitError, SchedulerJobError */
+/** Submits the scheduler's job and waits until the scheduler answers. @throws SubmitError, SchedulerJobError */
 export async function schedulerInJob(parts: SchedulerJobParts): Promise<HeldScheduler> {
   const ref = await submit(parts);
   const watch = await untilThere(parts, ref);
@@ -51,9 +51,9 @@ const nextOf = (parts: SchedulerJobParts): NextScheduler => ({
 });
 
 /**
- * One that runs already.
+ * Connects to a scheduler whose job is already running.
  *
- * @param next - what it takes to submit another one in time; null: the one who left it did not say
+ * @param next - the parts for submitting a replacement job, or null if they were not saved when detaching
  * @throws SchedulerJobError
  */
 export async function schedulerOfJob(
@@ -76,7 +76,7 @@ async function submit(parts: SchedulerJobParts): Promise<JobRef> {
     watchdog.submitted([ref as JobRef]);
     return ref as JobRef;
   } catch (error) {
-    // Without an answer in time the job may be there, or come.
+    // After a timeout, the job may have been submitted anyway, or may still appear.
     const mayBeThere = error instanceof CommandError && error.transient;
     const ref = mayBeThere ? await findByTag(parts) : undefined;
     if (ref !== undefined || !mayBeThere) watchdog.submitted(ref === undefined ? [] : [ref]);
@@ -105,7 +105,7 @@ async function untilThere(parts: SchedulerJobParts, ref: JobRef): Promise<Schedu
     if (watch !== null) return watch;
     if (looks % shellLimits.schedulerPollLooks === shellLimits.schedulerFirstPoll) {
       const now: JobStatus | "silent" | null = await poll.askOne(ref);
-      // Many systems forget a job as soon as it has ended; a new one they may not know yet.
+      // Many systems forget a job as soon as it ends, but may also be slow to list a new one.
       if (now === null && (status !== null || performance.now() >= unknownMs)) {
         throw await failed(parts, ref, "it is not in the queue any more");
       }
@@ -145,7 +145,7 @@ const waitingText = ({ word, reason }: JobStatus): string =>
   `the scheduler's job is ${word}${reason === "" ? "" : ` (${reason})`}`;
 
 function contactIn(directory: ClusterDirectory): Contact | null {
-  // A shared file system may show a file before all that is in it.
+  // A shared file system may show a file before its contents are complete.
   return orElse(() => directory.contact(), null);
 }
 
@@ -162,7 +162,7 @@ async function trusted(
   return null;
 }
 
-/** @param status - what the queue says of the job; null: nothing yet */
+/** Whether a contact file was written by the current run of a job. `status` is null before the first poll. */
 export function isOf(contact: Contact, ref: JobRef, status: JobStatus | null): boolean {
   if (contact.jobId !== slotName(ref)) return false;
   return status === null || contact.restarts >= status.restarts;

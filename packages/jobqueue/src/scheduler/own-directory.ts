@@ -1,5 +1,5 @@
-// The directory of a cluster of jobs: one that goes with this process, one that outlives it because
-// its scheduler does, or somebody else's.
+// Creates or opens the directory of a job-queue cluster. It is temporary, unless the scheduler runs in a
+// job or the cluster belongs to a detached run.
 
 import { randomBytes } from "node:crypto";
 import type { Security } from "@acme/comm";
@@ -15,13 +15,13 @@ import { cleanUpSync } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 
-/** A directory that is this cluster's own. */
+/** A directory that this cluster owns. */
 export interface OwnDirectory extends ClusterDirectory {
-  /** Safe to call again. */
+  /** Removes the directory. Safe to call twice. */
   remove(): void;
 }
 
-/** Of a detached run, whose next coordinator starts a scheduler for the same workers. */
+/** Returns the detached run's cluster, if any. Its next coordinator starts a scheduler for the same workers. */
 export const keptBy = ({ scheduler }: JobQueueOptions) =>
   scheduler !== undefined && "kept" in scheduler ? scheduler.kept : undefined;
 
@@ -42,7 +42,7 @@ export function ownDirectory(system: BatchSystem, options: JobQueueOptions): Own
   return owned(createClusterDirectory(name, { certificates }));
 }
 
-/** One that is there, and will be removed with its cluster. */
+/** Marks an existing directory for removal with its cluster. */
 export function owned(directory: ClusterDirectory): OwnDirectory {
   const { folder } = directory;
   return { ...directory, remove: () => void cleanUpSync(folder) };

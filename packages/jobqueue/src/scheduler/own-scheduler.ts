@@ -1,5 +1,4 @@
-// A scheduler in a thread of this process, announced in the cluster's directory.
-// Must not know how workers are started.
+// Starts a scheduler in a thread of this process, and writes its contact file to the cluster directory.
 
 import { formatAddress } from "@acme/comm";
 import { refuseUnlessEncrypted, writeContactFile } from "@acme/credentials";
@@ -28,7 +27,7 @@ export async function schedulerInProcess(
   const { id, address, addresses, httpPort, httpHost, ended } = scheduler;
   const source = { id, address, addresses, httpPort, httpHost, folder };
   try {
-    // How workers find it.
+    // Workers find the scheduler through this file.
     writeContactFile(files.contact, source);
   } catch (error) {
     await scheduler.close("the cluster of jobs could not start");

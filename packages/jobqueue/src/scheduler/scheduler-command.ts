@@ -1,5 +1,5 @@
-// The line of a job script that becomes a scheduler, and the options of its job. No secrets: they
-// are in the cluster's directory.
+// Builds the command and the job options for a scheduler that runs in a batch job. The command contains no
+// secrets, since those are in the cluster directory.
 import { shellQuote } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchDriver } from "../drivers/driver.js";
@@ -7,10 +7,10 @@ import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 import type { SchedulerInJob } from "./scheduler-option.js";
 
 interface SchedulerPlace {
-  /** Absolute path of the file that runs schedulers. */
+  /** Absolute path of the scheduler's entry script. */
   readonly entry: string;
   readonly clusterFolder: string;
-  /** A machine that must be able to reach it. */
+  /** A machine that must be able to reach the scheduler. */
   readonly towards: string;
   readonly driver: BatchDriver;
 }
@@ -30,21 +30,21 @@ export function schedulerCommand(
     shellQuote(job.nodePath),
     shellQuote(entry),
     `--name ${shellQuote(clusterFolder)}`,
-    // From the one before, whose time is nearly up.
+    // Replace any previous scheduler, whose job is near its time limit.
     "--take-over",
     where,
     `--port ${schedulerPort}`,
     "--dashboard-address 127.0.0.1:0",
     `--job "${driver.slotExpression}"`,
     `--job-restarts "${driver.restartsExpression}"`,
-    // What it says is in the job's own output, which somebody asks for only when it matters.
+    // Log verbosely, since the output goes to the job's log, which is read only when needed.
     `--log-level ${logLevel === "error" ? "error" : "info"}`,
     ...(idleTimeout === undefined ? [] : [`--idle-timeout ${shellQuote(idleTimeout)}`]),
     ...(security === false ? ["--insecure"] : []),
   ].join(" ");
 }
 
-/** A small job beside the workers', in the same queue; what is given for it counts. */
+/** Returns the options for a small job in the workers' queue. Options given for the scheduler take precedence. */
 export function schedulerJobOptions(workers: JobOptions, place: SchedulerInJob): JobOptions {
   const { in: _in, name: _name, idleTimeout: _idle, ...own } = place;
   return {
@@ -60,7 +60,7 @@ export function schedulerJobOptions(workers: JobOptions, place: SchedulerInJob):
   };
 }
 
-/** It is to outlive the workers' jobs: what was asked for them does not count. */
+/** Drops the workers' time limit, since the scheduler must outlive their jobs, and their `jobMemory`. */
 export function forScheduler(job: ResolvedJob, place: SchedulerInJob): ResolvedJob {
   const limit = place.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
   return { ...job, ...limit, jobMemory: place.jobMemory ?? null };

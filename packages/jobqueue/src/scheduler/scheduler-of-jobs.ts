@@ -1,5 +1,5 @@
-// A scheduler that lives in a job, and in the next one when the time of that job is nearly up: the new one
-// takes the work over before the old one ends, so that a cluster outlives every time limit.
+// Manages a scheduler that runs in a batch job. Before the job reaches its time limit, a new one is
+// submitted whose scheduler takes over, so a cluster can outlive any time limit.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
@@ -25,7 +25,7 @@ interface Life {
   readonly watch: SchedulerWatch;
 }
 
-/** What it takes to have another one. */
+/** The means to start a replacement scheduler. */
 export interface NextScheduler {
   readonly script: string;
   readonly job: ResolvedJob;
@@ -45,7 +45,7 @@ export class SchedulerOfJobs implements HeldScheduler {
   readonly #stopped = new AbortController();
   #life: Life;
   #address: string;
-  /** On its way while the last one still runs. */
+  /** The replacement that is pending or starting while the current scheduler still runs. */
   #successor: { readonly ref: JobRef; readonly there: Promise<SchedulerWatch> } | null = null;
 
   constructor(place: Place, life: Life, next: NextScheduler | null) {
@@ -70,7 +70,7 @@ export class SchedulerOfJobs implements HeldScheduler {
   async release(): Promise<void> {
     this.#stopped.abort();
     await this.#life.watch.stop();
-    // Whoever takes the cluster over looks for the scheduler that is there now.
+    // Cancel the replacement, because a process that attaches will look for the current scheduler.
     if (this.#successor !== null) await this.#leaveQueue(this.#successor.ref);
   }
 
@@ -82,7 +82,7 @@ export class SchedulerOfJobs implements HeldScheduler {
     for (const one of [ref, this.#successor?.ref]) if (one) await this.#leaveQueue(one);
   }
 
-  /** @returns its address */
+  /** Starts monitoring a scheduler, and returns its address. */
   #follow({ ref, watch }: Life): string {
     watch.start(async () => {
       if (this.#successor !== null) return null;
@@ -92,7 +92,7 @@ export class SchedulerOfJobs implements HeldScheduler {
       return `its job has ended: ${status.outcome} ${status.reason}`.trim();
     });
     void watch.ended.then(async (end) => {
-      // The next one may come late.
+      // The replacement may start only after this scheduler has ended, so wait for it.
       const isReplaced = await this.#successor?.there.then(
         () => true,
         () => false,
@@ -113,13 +113,13 @@ export class SchedulerOfJobs implements HeldScheduler {
       } catch (error) {
         if (signal.aborted) return;
         if (!isAcmeError(error)) throw error;
-        // As long as the old one runs, another try does no harm.
+        // Retry, which is harmless while the old scheduler is running.
         await sleep(shellLimits.schedulerLookMs, undefined, { signal, ref: false }).catch(() => {});
       }
     }
   }
 
-  /** Null: nobody knows of a time limit. */
+  /** Returns the time until a replacement should be submitted, or null if no time limit is known. */
   async #msUntilNext(): Promise<number | null> {
     const status = await this.#poll.askOne(this.#life.ref);
     if (status === null || status === "silent" || status.startMs === null) return null;
@@ -157,9 +157,9 @@ export class SchedulerOfJobs implements HeldScheduler {
   }
 }
 
-/** How long before a job's end the next one is asked for, which may have to wait in the queue for hours. */
+/** Returns how long before a job's end to submit its replacement, which may have to queue for hours. */
 const leadMsOf = (totalMs: number): number =>
   Math.max(Math.min(reconcileLimits.replaceLeadMs, totalMs / 2), totalMs / 4);
 
-/** The queue may learn of a limit late, and a timer cannot wait for months. */
+/** Recheck at least this often: the queue may report a limit late, and timers cannot wait for months. */
 const lookAgainMs = 3_600_000;

@@ -1,5 +1,5 @@
-// Where a cluster's scheduler lives, as users say it.
-// Must not know how it gets there.
+// The `scheduler` option, which selects where a cluster's scheduler runs, and the common interface to all
+// such schedulers.
 import type { KeptCluster } from "@acme/client";
 import type { JobRef } from "../drivers/driver.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
@@ -28,23 +28,23 @@ export type SchedulerOption =
 export interface HeldScheduler {
   readonly place: "process" | "job" | "elsewhere";
   readonly address: string;
-  /** Opens its dashboard on this machine; null: it is on another one, or has none. */
+  /** URL of the dashboard. Null if there is none on this machine. */
   readonly dashboardLink: string | null;
-  /** Its job. */
+  /** The scheduler's job, if it runs in one. */
   readonly ref: JobRef | null;
-  /** The job that follows when the time of its own is up; null or undefined: none does. */
+  /** The job that replaces the scheduler's job at its time limit, if any. */
   readonly next?: { readonly script: string; readonly job: ResolvedJob } | null;
-  /** Hears of each job that is submitted for it from now on. */
+  /** Called for each replacement job that is submitted. */
   onSubmitted?: (ref: JobRef) => void;
   /**
-   * Resolves when it has ended, or cannot be reached any more; or `who` else has, without whom the
-   * cluster cannot be.
+   * Resolves when the scheduler has ended or become unreachable. If another essential component has ended
+   * instead, `who` names it.
    */
   readonly ended: Promise<{ readonly reason: string; readonly who?: string | undefined }>;
-  /** The process may end although it is there. */
+  /** Lets the process exit while the scheduler is running. */
   unref(): void;
-  /** Ends it, unless it is somebody else's. */
+  /** Shuts the scheduler down, unless it was started separately. */
   close(reason: string): Promise<void>;
-  /** Leaves it to itself. */
+  /** Stops managing the scheduler. One outside this process keeps running. */
   release(): Promise<void>;
 }

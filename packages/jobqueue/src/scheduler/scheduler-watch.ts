@@ -1,5 +1,5 @@
-// Whether a scheduler outside this process still answers. One that was away for a moment is not
-// gone; whoever needs it learns so from `ended`.
+// Monitors a scheduler in another process. Brief outages are tolerated, and `ended` resolves once the
+// scheduler is considered lost.
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool, type Security } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
@@ -18,7 +18,12 @@ export class SchedulerWatch {
     this.#pool = new RpcPool({ security });
   }
 
-  /** @param whyOver - asked while it does not answer: why it never will again; null: it may */
+  /**
+   * Starts monitoring.
+   *
+   * @param whyOver - called while the scheduler is silent. Returns why it has ended, or null if it may come
+   *   back.
+   */
   start(whyOver: () => Promise<string | null> = async () => null): void {
     void this.#watch(whyOver);
   }
@@ -27,7 +32,7 @@ export class SchedulerWatch {
     return (await this.#problem()) === null;
   }
 
-  /** Asks it to end, and its workers with it; whether it does is seen in the queue. */
+  /** Asks the scheduler to shut down with its workers. Ignores errors, since the caller checks the queue. */
   async terminate(): Promise<void> {
     const options = { timeoutMs: shellLimits.lookTimeoutMs };
     await this.#pool.call(this.#address, { op: "terminate" }, options).catch(() => {});

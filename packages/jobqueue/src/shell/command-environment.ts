@@ -4,19 +4,19 @@ import type { Command } from "../drivers/driver.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** What the output means must not depend on where a user lives, nor on how much there is. */
+/** Settings that make a query's output independent of the locale, and prevent its truncation. */
 const querySettings = {
   LC_ALL: "C",
   SLURM_TIME_FORMAT: "%s",
-  // LSF's times.
+  // Makes LSF include the year in times.
   LSB_DISPLAY_YEAR: "Y",
-  // Indices of an array in full length, not shortened with dots.
+  // Stops SLURM from truncating lists of array indices.
   SLURM_BITSTR_LEN: "0",
 };
 
 /**
- * Variables that users and sites set to configure SLURM's commands. The others describe a job; they are
- * not listed because each release adds some.
+ * Variables that users and sites set to configure SLURM's commands. All other SLURM variables are assumed
+ * to describe a job. Those cannot be listed, because each release adds more.
  */
 const slurmSettings = [
   ...["SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SLURM_SACK_*"],
@@ -29,10 +29,10 @@ const ofSlurmGpus = [
   ...["CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"],
   ...["GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"],
 ];
-/** A single job does not replace these, and would take them for its own index. */
+/** A non-array job would inherit these variables and mistake them for its own index. */
 const ofPbsArray = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID", "MOAB_JOBARRAY*"];
 
-/** The complete environment of a command, given that of this process. */
+/** Derives a command's environment from that of this process. */
 export function environmentOf({ submitsTo, unset = [] }: Command, own: Environment): Environment {
   const all = submitsTo === undefined ? { ...own, ...querySettings } : own;
   const isHidden = (name: string) =>
@@ -41,8 +41,9 @@ export function environmentOf({ submitsTo, unset = [] }: Command, own: Environme
 }
 
 /**
- * A batch system sets only the variables that apply to the new job and leaves the rest, so that `srun`
- * in it would find, for example, both `SLURM_MEM_PER_CPU` and `SLURM_MEM_PER_NODE`, and refuse to run.
+ * Whether a variable describes the job in which this process runs. A new job must not inherit those, since
+ * the batch system overwrites only some. For example, `srun` refuses to run if it finds both
+ * `SLURM_MEM_PER_CPU` and `SLURM_MEM_PER_NODE`.
  */
 function isOfEnclosingJob(name: string, env: Environment): boolean {
   if (matches(name, ofPbsArray)) return true;

@@ -1,5 +1,5 @@
-// Runs the batch system's commands: never through a shell, few at once, not too often, each in
-// bounded time, more slowly while the system is busy. What they print is not read here.
+// Runs batch system commands without a shell, with a timeout and with limits on their concurrency and rate.
+// The rate is reduced while the batch system is busy.
 
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -13,26 +13,22 @@ import { environmentOf } from "./command-environment.js";
 import { shellLimits } from "./limits.js";
 import { isTransient } from "./transient.js";
 
-/** Who carries out what a driver asks for. */
+/** Runs the commands that a driver builds. */
 export interface CommandRunner {
-  /** @returns what it printed @throws CommandError */
+  /** Runs a command and returns its standard output. @throws CommandError */
   run(command: Command): Promise<string>;
 }
 
 export class Commands implements CommandRunner {
   #running = 0;
   readonly #waiting: (() => void)[] = [];
-  /** When the last command that may start would start if they came in even steps. */
+  /** The rate limiter's clock: when the latest command would start if commands were evenly spaced. */
   #stepAtMs = 0;
   #spacingMs: number = shellLimits.commandSpacingMs;
   /** Commands started so far. */
   started = 0;
 
-  /**
-   * @param timeoutMs - until it is taken as failed
-   * @returns what it printed
-   * @throws CommandError
-   */
+  /** Runs a command and returns its standard output. @throws CommandError */
   async run(command: Command, timeoutMs: number = shellLimits.commandTimeoutMs): Promise<string> {
     await this.#turn();
     try {
@@ -79,7 +75,7 @@ async function execute(command: Command, timeout: number): Promise<string> {
 async function executeAs(command: Command, timeout: number): Promise<string> {
   const { argv, stdin, forgives } = command;
   const [file = "", ...args] = argv;
-  // Not before it is needed: it takes longer to load than all the rest of this package.
+  // Load execa on demand, since it takes longer to load than the rest of this package.
   const { execa } = await import("execa");
   const result = await execa(file, args, {
     ...(stdin === undefined ? { stdin: "ignore" as const } : { input: stdin }),
@@ -91,7 +87,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     reject: false,
   });
   const { stderr, stdout, timedOut, exitCode = null, code } = result;
-  // Some complain where others answer.
+  // Some commands print their errors to stdout.
   const complaint = stderr.trim() === "" ? stdout : stderr;
   if (!result.failed || isForgiven(stderr, forgives) || isForgiven(complaint, forgives)) {
     return stdout;
@@ -101,7 +97,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   let why = said === "" ? how : `${how}: ${said}`;
   if (code === "ENOENT") why = "there is no such command on this machine";
   if (timedOut) why = `no answer within ${timeout / 1000} s`;
-  // Under nohup this process outlives its terminal, and the command that it has just started does not.
+  // SIGHUP is transient: under nohup, closing the terminal kills the running command but not this process.
   const transient = timedOut || result.signal === "SIGHUP" || isTransient(stderr);
   const isRefused = !transient && exitCode !== null;
   const { instead, warning, advice } =
@@ -109,8 +105,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   if (warning !== undefined) standardError.write(`acme: warning: ${warning}\n`);
   if (instead !== undefined) return execute({ ...command, ...instead }, timeout);
   if (advice !== undefined) why += `\n${advice}`;
-  // Without execa's own error as the cause: it says the same again in a page full of fields, below
-  // which nobody finds what the batch system said.
+  // Omit execa's error as the cause. Its page of fields would bury the batch system's message.
   throw new CommandError({
     argv,
     exitCode,

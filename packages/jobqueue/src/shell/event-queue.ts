@@ -1,5 +1,5 @@
-// What happens to a cluster, for one reader who takes it at a pace of its own. Bounded: a reader who
-// is too slow loses the oldest, and is told how many.
+// A bounded queue of cluster events for one reader. A reader that falls behind loses the oldest events, and
+// receives a `missed` event with their count.
 import type { JobReport, Notification } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 
@@ -7,17 +7,17 @@ type WithTime<T> = T extends unknown ? T & { readonly atMs: number } : never;
 
 /** An event of a {@link JobQueueCluster}; `atMs` is its time in epoch milliseconds. */
 export type ClusterEvent = WithTime<
-  /** The story of a job goes on; why is in its `reason`, `outcome` and `batchState`. */
+  /** A job has changed. Its `reason`, `outcome` and `batchState` give the details. */
   | { readonly type: "job"; readonly job: JobReport }
-  /** Workers of a job are there, or not any more; or so many jobs are wanted now. */
+  /** A worker has joined or left, or the target number of jobs has changed. */
   | Readonly<Exclude<Notification, { type: "error" }>>
-  /** Nothing is submitted any more, or the scheduler has ended. */
+  /** The cluster has stopped submitting jobs, or the scheduler has ended. */
   | {
       readonly type: "error";
       readonly code: Extract<Notification, { type: "error" }>["code"] | "SCHEDULER_ENDED";
       readonly message: string;
     }
-  /** The reader was too slow for so many events that were here. */
+  /** `count` events were dropped at this point, because the reader was too slow. */
   | { readonly type: "missed"; readonly count: number }
 >;
 
@@ -46,7 +46,7 @@ export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined
     this.#wake();
   }
 
-  /** What is here can still be read. */
+  /** Stops accepting events. Queued events can still be read. */
   end(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -1,5 +1,4 @@
-// The end of a job's own output, from the file that the batch system writes.
-// Must not know what the job was.
+// Reads the end of a job's log file, and removes old logs.
 
 import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
@@ -7,9 +6,10 @@ import { basename, dirname, join } from "node:path";
 import { cleanUpSync, namesIn, namesInSync, statCached } from "@acme/runtime/files";
 
 /**
- * Empty when there is none: the job may not have started, or its node cannot write there.
+ * Returns the end of a log, or "" if there is none. The job may not have started, or may be unable to write
+ * it.
  *
- * @param path - one `*` in the file's name stands for anything
+ * @param path - the file name may contain one `*` wildcard
  */
 export async function readTail(path: string | null, bytes: number): Promise<string> {
   if (path === null) return "";
@@ -19,7 +19,7 @@ export async function readTail(path: string | null, bytes: number): Promise<stri
     const length = Math.min(size, bytes);
     const { buffer } = await file.read(Buffer.alloc(length), 0, length, size - length);
     const text = buffer.toString("utf8").trimEnd();
-    // The first line is only a part of one.
+    // Drop the incomplete first line.
     return length < size ? text.slice(text.indexOf("\n") + 1) : text;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== undefined) return "";
@@ -35,12 +35,12 @@ async function found(path: string): Promise<string> {
   return name === undefined ? path : join(dirname(path), name);
 }
 
-// Clears away what jobs of clusters that are long gone have printed: it was kept since something had
-// gone wrong.
 
 /**
- * @param logs - folder with one folder per cluster
- * @param clusters - where those that are there have a folder of the same name
+ * Removes the old logs of clusters that no longer exist. Such logs were kept because something went wrong.
+ *
+ * @param logs - the folder with one log folder per cluster
+ * @param clusters - the folder with the directories of existing clusters
  */
 export function removeOldLogs(logs: string, clusters: string, olderThanMs: number): void {
   for (const name of namesInSync(logs)) {

@@ -1,5 +1,5 @@
-// What a cluster of jobs tells its scheduler of them, for the dashboard: a message of dask's events when
-// something has changed, and not more than one a second. Decides nothing about jobs.
+// Sends the states of a cluster's jobs to the scheduler for the dashboard. It sends a Dask log event when
+// they have changed, at most once per second.
 import type { JobStatus } from "@acme/protocol/dashboard";
 import type { JobReport } from "../core/index.js";
 import { shellLimits } from "./limits.js";
@@ -8,9 +8,9 @@ import type { WorkerFeed } from "./worker-feed.js";
 interface ToldJobs {
   /** Name of the cluster. */
   readonly cluster: string;
-  /** Of all its jobs. */
+  /** The name that all the cluster's jobs have in the batch system. */
   readonly jobName: string;
-  /** As of now. */
+  /** Returns the current and the recently ended jobs. */
   readonly jobs: () => { readonly now: readonly JobReport[]; readonly past: readonly JobReport[] };
 }
 
@@ -25,7 +25,7 @@ export class JobReporter {
     this.#about = about;
   }
 
-  /** Something may have changed. */
+  /** Schedules a check for changes. */
   look(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
@@ -33,7 +33,7 @@ export class JobReporter {
     }, shellLimits.jobReportMs).unref();
   }
 
-  /** Nothing will change any more. */
+  /** Sends the final report immediately. */
   end(): void {
     clearTimeout(this.#timer);
     this.#tell();
@@ -54,7 +54,7 @@ export class JobReporter {
   }
 }
 
-/** Nothing of a job that is being submitted: it has no name yet. */
+/** Converts a report for the dashboard. Skips a job that is still being submitted, since it has no id yet. */
 function statusOf(report: JobReport, cluster: string, jobName: string): JobStatus[] {
   const { name: id, phase, batchState, outcome, reason, startMs, workers } = report;
   if (id === null) return [];

@@ -1,80 +1,79 @@
-// Every bound of this package's shell by name; those of the reconcile loop are in core/limits.ts.
-// What a user may set is an option instead.
+// The fixed timeouts and limits of the job-queue shell. Those of the core are in core/limits.ts.
 
 export const shellLimits = Object.freeze({
-  /** Between two turns of the timer that only keeps the process alive. */
+  /** Interval of the timer whose only purpose is to keep the process alive. */
   awakeMs: 3_600_000,
-  /** For one command of the batch system: longer than any site lets SLURM wait for its controller. */
+  /** Timeout for a batch system command. It exceeds any site's timeout for SLURM's controller. */
   commandTimeoutMs: 150_000,
-  /** Until a map says that it waits for SLURM to answer. */
+  /** Delay before a map reports that it is waiting for SLURM to answer. */
   isThereMs: 3_000,
-  /** Commands that run at the same time. */
+  /** Maximum number of concurrent commands. */
   commandsAtOnce: 2,
-  /** One more command may start each so often, ... */
+  /** Minimum average interval between the starts of commands. */
   commandSpacingMs: 250,
-  /** ... and this many may start at once after a pause. */
+  /** How many commands may start at once after an idle period. */
   commandBurst: 2,
-  /** Between commands while the batch system is too busy, at most; doubled with each failure. */
+  /** Maximum interval between commands while the batch system is busy. The interval doubles with each failure. */
   busySpacingMaxMs: 16_000,
-  /** Between two questions whether jobs that wait can run at all, where the queue does not say it. */
+  /** Interval between checks whether pending jobs can ever run, if the queue listing does not show that. */
   prospectsMs: 60_000,
-  /** Of what a command may print: the whole queue of a large site, as JSON. */
+  /** Maximum output of a command. It must fit the whole queue of a large site as JSON. */
   commandOutputBytes: 256 * 1024 * 1024,
-  /** Between two looks at the workers while some are expected. */
+  /** Interval between queries for the scheduler's workers while changes are expected. */
   lookWaitingMs: 1_000,
-  /** The same when all are there. */
+  /** Interval between those queries while all workers are connected. */
   lookSteadyMs: 3_000,
   lookTimeoutMs: 10_000,
-  /** Until the dashboard is told of jobs that have changed; how many it is told of, and of those that are over. */
+  /** Delay before changed jobs are reported to the dashboard, and the maximum total and ended jobs per report. */
   jobReportMs: 1_000,
   jobsPerReport: 1_000,
   pastJobsPerReport: 20,
-  /** Of a cluster's events, for a reader who is slower than they come. */
+  /** Maximum number of cluster events buffered for a slow reader. */
   eventsWaiting: 10_000,
-  /** Between two looks whether a scheduler outside this process is there, ... */
+  /** Interval between health checks of a scheduler in another process. */
   schedulerLookMs: 5_000,
-  /** ... and until one that does not answer is given up. */
+  /** A scheduler that has not answered for this long is considered lost. */
   schedulerLostMs: 60_000,
-  /** Between two looks for the contact file of a scheduler's job, ... */
+  /** Interval between checks for the contact file of a scheduler job. */
   schedulerFileMs: 250,
-  /** ... so many looks before the first at the queue, ... */
+  /** Number of those checks before the queue is first polled. */
   schedulerFirstPoll: 8,
-  /** ... and so many between two. */
+  /** Number of those checks between later polls. */
   schedulerPollLooks: 20,
-  /** A scheduler's job may be unknown to the queue for so long after it was submitted. */
+  /** How long a newly submitted scheduler job may be missing from the queue listing. */
   schedulerUnknownMs: 20_000,
-  /** Between two looks at the queue while a scheduler's job leaves it. */
+  /** Poll interval while waiting for a scheduler job to leave the queue. */
   schedulerPollMs: 1_000,
-  /** Output of jobs that was kept since some of them failed. */
+  /** How long the logs of a cluster with failed jobs are kept. */
   logsKeptMs: 30 * 24 * 3_600_000,
-  /** Of a job's output, for an error. */
+  /** How much of a job's output is quoted in an error. */
   tailBytes: 4_096,
-  /** A job that has not ended this long after its worker was lost did not take it along. */
+  /** If a job is still running this long after its worker was lost, the job's end was not the cause. */
   jobEndMs: 300_000,
-  /** Workers whose jobs are remembered. */
+  /** Maximum number of workers whose jobs are remembered. */
   workersKept: 20_000,
-  /** The workers of an earlier coordinator have this long to come back, before their calls go to others. */
+  /** How long a previous coordinator's workers have to reconnect before their calls may be reassigned. */
   comeBackMs: 45_000,
   /** SLURM usually gives a new job its pending reason within this time (`batch_sched_delay` is 3 s). */
   examinedMs: 4_000,
   /** Idle workers of a detached run wait at least this long for the next coordinator. */
   nextCoordinatorMs: 300_000,
-  /** For all jobs to be out of the queue when a cluster is closed. */
+  /** How long a closing cluster waits for its jobs to leave the queue. */
   closeMs: 60_000,
-  /** The same on top of the time for draining. */
+  /** When closing with `drain`, how long to wait in addition to the drain timeout. */
   closeExtraMs: 30_000,
-  /** Between two looks at the queue after the client has died. */
+  /** The watchdog's poll interval after the client has died. */
   watchdogPollMs: 5_000,
-  /** Between two looks whether a cluster without its client is still there. */
+  /** Interval at which the watchdog checks on a detached cluster. */
   watchdogGuardMs: 5_000,
-  /** Its scheduler may be away for so long before what is left is cancelled. */
+  /** How long a detached cluster's scheduler may be unreachable before its jobs are cancelled. */
   watchdogOrphanMs: 120_000,
-  /** The same when it has said that it ends. */
+  /** Replaces `watchdogOrphanMs` if the scheduler has removed its contact file. */
   watchdogGoneMs: 20_000,
-  /** For its machine to accept a connection. */
+  /** The watchdog's timeout for connecting to the scheduler. */
   watchdogReachMs: 5_000,
-  /** A submission that was under way then may take effect for so long. */
+  /** How long the watchdog waits for the jobs of a submission that was in progress when the client died. */
   watchdogLateMs: 160_000,
-  /** After that it is given up: the queue does not answer. */
+  /** The watchdog exits after this time, even if the queue never answers. */
   watchdogGiveUpMs: 24 * 3_600_000,
 });

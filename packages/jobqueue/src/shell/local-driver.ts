@@ -1,12 +1,12 @@
-// Which of several systems with the same commands this machine has, and what its site adds to them.
-// Must not know what tells them apart.
+// Selects the driver for the variant of a batch system that is installed here, and applies the site's
+// options.
 import { withAccountAdvice } from "../drivers/account-advice.js";
 import type { BatchDriver, SiteArguments } from "../drivers/driver.js";
 import { withOwnLogs } from "../drivers/own-logs.js";
 import { CommandError } from "../errors.js";
 import type { Commands } from "./commands.js";
 
-/** The driver itself where there is no choice, or no such command: then submitting will say so. */
+/** Detects the installed dialect. If the command is missing, returns `driver` and lets submission report that. */
 export async function localDriver(driver: BatchDriver, commands: Commands): Promise<BatchDriver> {
   if (driver.dialects === undefined) return driver;
   const { question, choose } = driver.dialects;

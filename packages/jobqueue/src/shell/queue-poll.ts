@@ -1,6 +1,6 @@
-// Asks the batch system for the states of our jobs, in the way that it understands: when the first
-// one is refused, or its answer makes no sense, by the second one from then on. Where the queue does not
-// say that a job can never run, that is asked as well.
+// Queries the batch system for the states of our jobs. If the normal query is rejected or cannot be parsed,
+// it switches permanently to the driver's fallback. For systems that need a separate query, it also checks
+// whether pending jobs can ever run.
 
 import { sharedQuery } from "@acme/runtime";
 import { getOrInsert } from "@acme/runtime/values";
@@ -10,7 +10,7 @@ import { BatchOutputError, CommandError } from "../errors.js";
 import type { CommandRunner } from "./commands.js";
 import { shellLimits } from "./limits.js";
 
-/** What the batch system has said about its release, by command and search path; each process asks once. */
+/** A per-process cache of the batch system's version output, by command and PATH. */
 const releases = new Map<string, Promise<string>>();
 
 export class QueuePoll {
@@ -37,26 +37,26 @@ export class QueuePoll {
     return statuses.map((one) => (waits(one) ? { ...one, reason, isHopeless: true } : one));
   }
 
-  /** Null: the queue does not know the job. A queue that does not answer says nothing about it. */
+  /** Returns a job's status, null if the queue does not list it, or "silent" if the query failed. */
   async askOne(ref: JobRef): Promise<JobStatus | "silent" | null> {
     const statuses = await this.ask([ref]).catch(() => null);
     if (statuses === null) return "silent";
     return statuses.find((status) => slotName(status.ref) === slotName(ref)) ?? null;
   }
 
-  /** False also while the queue does not answer. */
+  /** Returns whether a job has ended. Returns false if the query failed. */
   async hasEnded(ref: JobRef): Promise<boolean> {
     const status = await this.askOne(ref);
     return status === null || (status !== "silent" && status.state === "ended");
   }
 
-  /** Jobs of one cluster are alike: what is true of one is true of all. */
+  /** Returns why a job can never run, or null. A cluster's jobs are identical, so checking one is enough. */
   async #whyNeverRuns(ref: JobRef): Promise<string | null> {
     const { prospects } = this.#driver;
     const nowMs = performance.now();
     if (prospects === undefined || nowMs < this.#asksWhyMs) return this.#whyNever;
     this.#asksWhyMs = nowMs + shellLimits.prospectsMs;
-    // Without an answer it goes on waiting.
+    // If the query fails, assume that the job can still run.
     const answer = await this.#commands.run(prospects.question(ref)).catch(() => "");
     this.#whyNever = prospects.whyNever(answer);
     return this.#whyNever;
@@ -95,7 +95,7 @@ export class QueuePoll {
   }
 }
 
-/** Where a job is, of several clusters, the answer does not say: where it was asked for. */
+/** At multi-cluster sites, copies each job's cluster from the request, since the output does not include it. */
 function placed(refs: readonly JobRef[], statuses: JobStatus[]): JobStatus[] {
   if (refs.every(({ cluster }) => cluster === undefined)) return statuses;
   const places = new Map(refs.map(({ jobId, cluster }) => [jobId, cluster]));

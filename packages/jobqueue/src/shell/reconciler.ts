@@ -1,5 +1,5 @@
-// Drives the reconcile loop: turns what it wants done into commands and requests, and their
-// outcomes into events. Decides nothing.
+// The shell of the job-queue core. It turns the core's outbox into batch system commands and scheduler
+// requests, and their results into events.
 
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
@@ -47,13 +47,13 @@ export interface ReconcilerOptions {
   readonly script: () => string;
   /** Name of the cluster. */
   readonly name: string;
-  /** Marks our jobs in the queue. */
+  /** The tag that identifies our jobs in the queue. */
   readonly tag: string;
-  /** Names of jobs that have it and are no workers'. */
+  /** Names of jobs that have the tag but are not worker jobs. */
   readonly others: readonly string[];
   readonly commands: CommandRunner;
   readonly feed: WorkerFeed;
-  /** The scheduler runs in this process. */
+  /** Whether the scheduler runs in this process. */
   readonly hostsScheduler: boolean;
   readonly watchdog: JobWatch;
   readonly kept?: KeptParts | undefined;
@@ -111,7 +111,7 @@ export class Reconciler {
       },
       act: (out) => this.#act(out),
       onCrash: (error) => this.#crash(error),
-      // The cluster does, until it is told not to.
+      // The cluster itself keeps the process alive, until `unref()` is called.
       keepsAlive: false,
     });
   }
@@ -138,7 +138,7 @@ export class Reconciler {
     return answered.promise.finally(() => signal?.removeEventListener("abort", gone));
   }
 
-  /** Which jobs go depends on what their workers have to do and to hand over now. */
+  /** Refreshes the workers' load before scaling down to `jobs`, since it determines which jobs are retired. */
   async weigh(jobs: number): Promise<void> {
     if (this.#stopped || jobs >= this.#state.slots.size) return;
     const { feed } = this.#options;
@@ -149,7 +149,7 @@ export class Reconciler {
     }
   }
 
-  /** @param rules - null: the number of jobs stays as it is */
+  /** @param rules - null stops adaptive scaling and keeps the current size */
   adapt(rules: AdaptRules | null): void {
     if (!this.#stopped) this.#loop.post({ type: "adapt", rules });
   }
@@ -160,8 +160,8 @@ export class Reconciler {
   }
 
   /**
-   * Tells the scheduler in which jobs tasks may be running. It then waits for a later report before it starts
-   * those tasks again, so a scheduler that may outlive this process is not told.
+   * Sends the scheduler the jobs in which tasks may be running. It will not restart those tasks until a
+   * later report, so this is skipped for a scheduler that may outlive this process.
    */
   async tellRunning(started?: StartedTasks): Promise<void> {
     const { feed, hostsScheduler } = this.#options;
@@ -171,12 +171,12 @@ export class Reconciler {
     });
   }
 
-  /** Takes jobs over that another process has left. @param jobs - how many are wanted; default: those there are */
+  /** Takes over the jobs of another process. @param jobs - the target number; default: those found */
   adopt(found: readonly AdoptedJob[], jobs = found.filter((job) => !job.isStandby).length): void {
     this.#loop.post({ type: "adopt", jobs, found });
   }
 
-  /** It has our mark and is no workers'. */
+  /** Marks a job that has our tag as not being a worker job, so that it is not adopted. */
   leaveAlone(job: JobRef): void {
     if (!this.#stopped) this.#loop.post({ type: "other-job", name: slotName(job) });
   }
@@ -219,7 +219,7 @@ export class Reconciler {
     const { driver, job, commands, watchdog, kept } = this.#options;
     const { submission, count, isStandby } = jobs;
     const script = (isStandby && kept?.standbyScript) || this.#options.script();
-    // Commands wait for their turn, and the run may have ended or changed hands by then.
+    // The command may be queued for a while, during which the run can end or get another coordinator.
     const onStart = () => {
       kept?.keeper.exitIfDisplaced();
       if (kept?.keeper.maySubmit() === false) throw new ClusterClosedError("the run is ending");
@@ -233,7 +233,7 @@ export class Reconciler {
       this.#loop.post({ type: "submitted", submission, refs });
     } catch (error) {
       const why = failureOf(error);
-      // Otherwise they may turn up all the same.
+      // After a `busy` failure the jobs may still appear, so the watchdog must keep expecting them.
       if (why !== "busy") watchdog.submitted([]);
       if (why === "refused") this.#submitFailure = error;
       const { message } = error as Error;
@@ -241,7 +241,7 @@ export class Reconciler {
     }
   }
 
-  /** A failure shows when the jobs are still there at their deadline, and is mended then. */
+  /** Cancels jobs. Errors are only logged, since the core cancels again if a job outlasts its deadline. */
   async #cancel(refs: readonly JobRef[]): Promise<void> {
     const { driver, commands, onLog, kept } = this.#options;
     const onStart = () => {
@@ -257,7 +257,7 @@ export class Reconciler {
     }
   }
 
-  /** All in one request, so that nobody hands over to one that leaves as well. */
+  /** Retires all workers in one request, so that none hands its results to another retiring worker. */
   async #retire(retirements: ReconcileOutbox["retire"], untaken: Untaken): Promise<void> {
     const { feed, onLog } = this.#options;
     const workers = retirements.flatMap((one) => one.workers);
@@ -302,7 +302,7 @@ export class Reconciler {
       feed.wish(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
       python === null ? 0 : feed.wish(targetDurationMs, python.threadsPerWorker, ofPython),
     ]);
-    // While the scheduler is busy the cluster stays as it is.
+    // If the scheduler is too busy to answer, keep the current size.
     const [workers, pythonWorkers] = await asked.catch(() => [null, 0] as const);
     this.#loop.post({ type: "wished", workers, pythonWorkers });
   }
@@ -330,7 +330,7 @@ export class Reconciler {
     return new WorkersNotStartedError(message);
   }
 
-  /** The scheduler is asked for its workers as long as there are jobs that could have some. */
+  /** Schedules the next query for the scheduler's workers, as long as there are any jobs. */
   #lookSoon(): void {
     if (this.#looking !== undefined || this.#stopped || this.#state.slots.size === 0) return;
     if (this.#state.detached?.coordinates === false) return;
@@ -342,14 +342,14 @@ export class Reconciler {
   async #look(): Promise<void> {
     try {
       const { feed } = this.#options;
-      // Who is done with its last tasks shows in no other way.
+      // Only fresh load figures show whether a worker has finished its last tasks.
       const isFresh = view.isAnyFinishing(this.#state);
       const bySlot = await feed.look(isFresh);
       const { nextTaskMs } = feed;
       this.#looking = undefined;
       this.#loop.post({ type: "workers", bySlot, isFresh, nextTaskMs });
     } catch {
-      // It is busy, or ends; what that means for the cluster is seen by whoever hosts it.
+      // The scheduler is busy or closing. The cluster detects its end separately.
       this.#looking = undefined;
       this.#lookSoon();
     }
@@ -357,7 +357,7 @@ export class Reconciler {
 
   #crash(error: unknown): void {
     this.stop();
-    // A mistake of this program: nothing that follows could be trusted.
+    // This is a bug in acme, and the state can no longer be trusted, so crash the process.
     setImmediate(() => {
       throw new ProgramError("the reconcile loop of a cluster of jobs failed", { cause: error });
     });

@@ -1,5 +1,5 @@
-// Which failures of a command may pass by themselves, as the controller was busy or away, and which ask
-// for fewer jobs. Knows texts only.
+// Classifies the error messages of batch system commands: temporary failures, where the controller is busy
+// or unreachable, and rejections of too many jobs.
 
 const passing = [
   /socket timed out/i,
@@ -20,14 +20,14 @@ const passing = [
   /(cannot|could not) connect to (executor|the socket)/i,
 ];
 
-// Of these even another try will not help, though they begin like one of those above.
+// Permanent errors that would otherwise match a pattern above.
 const lasting = [/invalid job id/i];
 
 export const isTransient = (stderr: string): boolean =>
   passing.some((text) => text.test(stderr)) && !lasting.some((text) => text.test(stderr));
 
 const tooMany = [
-  // SLURM: a user's, an account's or a partition's jobs; elements of an array.
+  // SLURM's limits on jobs per user, account or partition, and on array size.
   /(max|grp)submitjobs?\w*limit/i,
   /job submit limit/i,
   /invalid job array specification/i,
@@ -42,9 +42,10 @@ const tooMany = [
   /job with more than \d+ tasks/i,
 ];
 
-// SLURM speaks of the job submit limit also when it is one on the size or time of a job, which it names first.
+// SLURM's message mentions the "job submit limit" for size and time limits too, but names the real limit
+// first.
 const otherLimit = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
 
-/** True if the same request may do with fewer jobs, now or always. */
+/** Returns whether the same request might succeed with fewer jobs. */
 export const isTooMany = (stderr: string): boolean =>
   tooMany.some((text) => text.test(stderr)) && !otherLimit.test(stderr);

@@ -1,5 +1,5 @@
-// The program that outlives a client: waits until the client is gone, then cancels what it left in
-// the queue, until nothing is left. Started by path.
+// The entry script of the watchdog process. It waits until its client has exited, and then cancels all of
+// the client's remaining jobs.
 
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -22,7 +22,7 @@ class Legacy {
   tag = "";
   readonly refs = new Map<string, JobRef>();
   underWay = 0;
-  /** False: there is nothing to look for, in a queue that may not even be there. */
+  /** If nothing was submitted, the queue is not polled, since there may not even be a batch system. */
   hasSubmitted = false;
   isOver = false;
   folder: string | null = null;
@@ -52,7 +52,7 @@ class Legacy {
   }
 }
 
-/** Cancels at once, then looks again until the queue knows nothing of ours any more. */
+/** Cancels the known jobs, and then polls and cancels until none of our jobs remain. */
 async function clearQueue(known: BatchDriver, legacy: Legacy): Promise<void> {
   const commands = new Commands();
   const driver = await localDriver(known, commands);
@@ -75,13 +75,14 @@ async function alive(poll: QueuePoll, { tag, refs }: Legacy): Promise<JobRef[]> 
   return ours.filter(({ state }) => state !== "ended").map(({ ref }) => ref);
 }
 
-/** Whether it worked is seen in the queue. */
+/** Cancels jobs, ignoring errors, since the next poll shows whether it worked. */
 async function cancel(refs: JobRef[], driver: BatchDriver, commands: Commands): Promise<void> {
   for (const command of driver.cancel(refs)) await commands.run(command).catch(() => {});
 }
 
 const legacy = new Legacy();
-// It ends when its work is done; at USR1 Node would open its debugger to everybody on this machine.
+// Ignore signals, so that the cleanup always completes. SIGUSR1 would open Node's debugger to all local
+// users.
 const ignored = ["SIGINT", "SIGHUP", "SIGTERM", "SIGUSR1", "SIGUSR2"] as const;
 for (const signal of ignored) process.on(signal, () => {});
 for await (const line of createInterface({ input: process.stdin })) {
@@ -100,8 +101,8 @@ if (driver !== undefined && !isOver) {
   }
 }
 
-// Watches over a cluster that goes on without its client: until somebody takes over, or until its
-// scheduler is gone for good, which makes orphans of its jobs.
+// Monitors a detached cluster until another process attaches, or its scheduler is lost and its jobs are
+// orphaned.
 async function guardDetached(
   driver: BatchDriver,
   { marker, directory, scheduler }: DetachedCluster,
@@ -111,12 +112,12 @@ async function guardDetached(
   while (existsNow(marker)) {
     const address = addressIn(directory);
     const { watchdogOrphanMs, watchdogGoneMs } = shellLimits;
-    // A scheduler that ends in good order takes its contact file along.
+    // A scheduler that shuts down cleanly removes its contact file.
     const allowedMs = address === null ? watchdogGoneMs : watchdogOrphanMs;
     if (address !== null && (await isReachable(address))) reachedMs = performance.now();
     else if (performance.now() - reachedMs >= allowedMs) {
       if (scheduler === null || (await poll.hasEnded(scheduler))) return "orphaned";
-      // It waits to be started again, or only its network is gone.
+      // The scheduler's job still exists, so it was requeued or only the network is down.
       reachedMs = performance.now();
     }
     await sleep(shellLimits.watchdogGuardMs);

@@ -1,21 +1,21 @@
-// A process beside this one that cancels our jobs when this one is gone, however it ended. It is
-// told what there is over a pipe, and the pipe's end tells it that we are gone.
+// Starts and controls the watchdog, a separate process that cancels our jobs if this process dies. Jobs are
+// reported to it over a pipe, and it acts when the pipe closes.
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { BatchSystem, JobRef, SiteArguments } from "../drivers/driver.js";
 
-/** What it watches over. */
+/** The cluster that a watchdog is responsible for. */
 export interface WatchdogDuty extends SiteArguments {
   readonly system: BatchSystem;
-  /** Marks the jobs. */
+  /** The tag that identifies the jobs in the queue. */
   readonly tag: string;
-  /** A cluster directory that is to be removed with the last job. */
+  /** A cluster directory to remove after the last job has ended. */
   readonly folder: string | null;
 }
 
-/** A cluster that goes on without its client. */
+/** A cluster that keeps running without its client. */
 export interface DetachedCluster {
-  /** File that is there until somebody takes over. */
+  /** The state file, which exists until another process attaches. */
   readonly marker: string;
   /** The cluster's directory, whose contact file tells where the scheduler is. */
   readonly directory: string;
@@ -23,22 +23,22 @@ export interface DetachedCluster {
   readonly scheduler: JobRef | null;
 }
 
-/** What the watchdog is told, one line of JSON each. */
+/** A message to the watchdog, sent as one line of JSON. */
 export type WatchdogLine =
   | ({ type: "hello" } & WatchdogDuty)
   | { type: "submitting" }
   | { type: "submitted"; refs: readonly JobRef[] }
   | ({ type: "detached" } & DetachedCluster)
-  /** Nothing is left to do. */
+  /** No cleanup is needed. */
   | { type: "over" };
 
-/** Who sees to it that jobs do not outlive their cluster. */
+/** The interface of a watchdog, which ensures that jobs do not outlive their cluster. */
 export type JobWatch = Pick<
   Watchdog,
   "submitting" | "submitted" | "detach" | "dismiss" | "takeOver"
 >;
 
-/** Processes always run compiled files, also when this package runs from its sources. */
+/** The watchdog always runs from the bundle, even when this package runs from source. */
 const entry = new URL("./watchdog-main.js", import.meta.url);
 entry.pathname = entry.pathname.replace(/\/src\/shell\/([^/]+)$/, "/dist/bundle/$1");
 
@@ -46,13 +46,13 @@ export class Watchdog {
   readonly #child: ChildProcess;
 
   constructor({ job, ...duty }: Omit<WatchdogDuty, keyof SiteArguments> & { job: SiteArguments }) {
-    // In a session of its own, so that Ctrl-C and the end of the terminal do not reach it.
+    // Use a separate session, so that neither Ctrl-C nor closing the terminal kills it.
     this.#child = spawn(process.execPath, [fileURLToPath(entry)], {
       detached: true,
       stdio: ["pipe", "ignore", "ignore"],
       cwd: "/",
     });
-    // Without it jobs still end by themselves, only later.
+    // Ignore errors. Without a watchdog, jobs still exit by themselves, only later.
     this.#child.on("error", () => {});
     this.#child.stdin?.on("error", () => {});
     this.#child.unref();
@@ -69,19 +69,19 @@ export class Watchdog {
     this.#tell({ type: "submitted", refs });
   }
 
-  /** The cluster goes on when this process ends; it is cleared away when its scheduler is gone. */
+  /** Lets the cluster outlive this process. The watchdog cleans up once the scheduler is gone. */
   detach(cluster: DetachedCluster): void {
     this.#tell({ type: "detached", ...cluster });
     this.#child.stdin?.end();
   }
 
-  /** All jobs are gone: it may end. */
+  /** Tells the watchdog to exit, because all jobs have ended. */
   dismiss(): void {
     this.#tell({ type: "over" });
     this.#child.stdin?.end();
   }
 
-  /** Some jobs may still be there: it goes on by itself. */
+  /** Makes the watchdog cancel any remaining jobs now. */
   takeOver(): void {
     this.#child.stdin?.end();
   }

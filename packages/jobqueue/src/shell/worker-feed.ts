@@ -1,5 +1,5 @@
-// What the scheduler knows of the workers of jobs, and the request that lets some of them leave.
-// Talks to the scheduler; decides nothing.
+// The requests that a job-queue cluster sends to its scheduler: listing and retiring workers, getting the
+// adaptive target, and reporting on jobs.
 import { RpcPool, type RpcRequest, type Security } from "@acme/comm";
 import { jobOfWorker, type OwnWorkers, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
@@ -9,7 +9,7 @@ import { shellLimits } from "./limits.js";
 
 interface RetireOptions {
   readonly timeoutMs: number;
-  /** What becomes of those whose results nobody can take. */
+  /** What workers do if no other worker can take their results. */
   readonly untaken: Untaken;
 }
 
@@ -23,26 +23,26 @@ export class WorkerFeed {
   readonly #address: () => string;
   #version: string | undefined;
   #bySlot: ReadonlyMap<string, readonly WorkerSight[]> = new Map();
-  /** How long the shortest of the waiting tasks takes at least, as of the last look. */
+  /** A lower bound on the duration of the waiting tasks, as of the last `look()`. */
   nextTaskMs = 0;
 
-  /** @param address - where the scheduler is now */
+  /** @param address - returns the scheduler's current address */
   constructor(address: () => string, security: Security | undefined) {
     this.#address = address;
     this.#pool = new RpcPool({ security });
   }
 
   /**
-   * All workers, by the name of the job's slot that they belong to. What they have to do may be
-   * older than what else is known of them.
+   * Returns all workers, grouped by job name. Their load figures may be out of date unless `isFresh` is
+   * set.
    *
-   * @param isFresh - ask for everything, not only whether anything has changed
+   * @param isFresh - whether to fetch the full list even if its version has not changed
    */
   async look(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
     const version = isFresh ? undefined : this.#version;
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
     const reply = (await this.#call(request)) as WireMap;
-    // An older scheduler does not say.
+    // Older schedulers omit this field.
     this.nextTaskMs = Number(reply.get("next_task") ?? 0) * 1000;
     const rows = reply.get("workers");
     if (!Array.isArray(rows)) return this.#bySlot;
@@ -51,7 +51,7 @@ export class WorkerFeed {
     return this.#bySlot;
   }
 
-  /** How many workers of so many threads get the work at hand done in about this time. */
+  /** Returns how many workers with `nthreads` threads would finish the current work in `targetDurationMs`. */
   async wish(targetDurationMs: number, nthreads: number, own: OwnWorkers): Promise<number> {
     const request = {
       op: "adaptive_target",
@@ -63,17 +63,18 @@ export class WorkerFeed {
     return Number(await this.#call(request));
   }
 
-  /** Addresses of the workers that one would miss least, whole jobs of them, `n` at most. */
+  /** Returns the addresses of up to `n` workers that the scheduler can best spare, in whole jobs. */
   async whoGoes(n: number, own: OwnWorkers): Promise<string[]> {
     const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...own };
     return ((await this.#call(request)) as unknown[]).map(String);
   }
 
   /**
-   * Resolves when what they run has ended and what they hold is handed over. Those of a job leave
-   * together: it would go on with a part of its workers, or end under those of Python.
+   * Retires workers after they have finished their tasks and handed over their results. A job's workers
+   * retire together. Otherwise the job could continue with only some, or end while its Python workers are
+   * still busy.
    *
-   * @returns those that could not leave, and those that were gone before they could
+   * @returns the workers that could not retire, and those that disappeared first
    */
   async retire(
     workers: readonly string[],
@@ -84,14 +85,14 @@ export class WorkerFeed {
     const retired = (await this.#call(request, timeoutMs)) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
     if (rest.length === 0) return { staying: [], lost: [] };
-    // Those that have gone meanwhile are not in the answer either.
+    // The reply also omits workers that have disappeared in the meantime.
     const bySlot = await this.look();
     const here = new Set([...bySlot.values()].flatMap((all) => all.map(({ address }) => address)));
     const staying = rest.filter((address) => here.has(address));
     return { staying, lost: rest.filter((address) => !here.has(address)) };
   }
 
-  /** For all who wait for workers, wherever they are connected. An older scheduler, or dask's, does not ask. */
+  /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask and older schedulers reject it. */
   async tell(cluster: string, forecast: Forecast): Promise<void> {
     const request = { op: "expect_workers", cluster, ...forecast };
     await this.#call(request).catch(() => {});
@@ -103,7 +104,7 @@ export class WorkerFeed {
     await this.#call(request);
   }
 
-  /** For the dashboard; dask's own scheduler keeps it as any event. One that is gone hears the next one. */
+  /** Sends job states for the dashboard, as an event that Dask also accepts. The next report replaces a lost one. */
   async tellJobs(cluster: string, jobs: readonly JobStatus[]): Promise<void> {
     const request = { op: "log_event", topic: "acme-jobs", msg: { cluster, jobs } };
     await this.#call(request).catch(() => {});

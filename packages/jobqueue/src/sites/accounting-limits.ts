@@ -1,11 +1,11 @@
-// The limits that SLURM's accounting sets on a single job of this user, read from the output of `sacctmgr`.
-// They only shape what acme adds to a request, and its warnings: SLURM decides whether a job may run.
+// Parses the limits that SLURM's accounting puts on one of this user's jobs from the output of `sacctmgr`.
+// They affect only acme's warnings and its additions to a request; SLURM decides whether a job may run.
 import { parseQosMemory } from "./partitions.js";
 
 export interface AccountingLimit {
   /** CPUs, GPUs, or MiB of memory. */
   readonly amount: number;
-  /** Who sets it, such as `the quality of service short`. */
+  /** The source of the limit, such as `the quality of service short`. */
   readonly owner: string;
   /** What it applies to, such as `per user`. */
   readonly scope: string;
@@ -56,7 +56,7 @@ export function parseAccountingLimits(
   };
 }
 
-/** In SLURM's order of precedence: the first that sets a limit overrides the others, even with a higher one. */
+/** Lists the sources of limits in SLURM's order of precedence. The first to set a limit wins, even if higher. */
 function sourcesOf(
   output: { readonly associations: string; readonly qos: string },
   charge: Charge,

@@ -1,5 +1,4 @@
-// Waits for the first workers of a cluster, shows what is happening meanwhile, and asks what to do
-// when time is up. Must not know what the cluster is for.
+// Waits for a cluster's first workers while showing progress, and asks the user what to do after a timeout.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Question } from "@acme/client";
@@ -8,7 +7,7 @@ import type { JobReport } from "../core/index.js";
 import { WorkersNotStartedError } from "../errors.js";
 import type { StatusLine } from "./status-line.js";
 
-/** What is needed of a cluster here. */
+/** The part of a cluster that `awaitWorkers` uses. */
 export interface StartingCluster {
   readonly nWorkers: number;
   readonly nRegistered: number;
@@ -17,13 +16,13 @@ export interface StartingCluster {
 }
 
 interface AwaitOptions {
-  /** Enough to begin with. */
+  /** The number of workers to wait for. */
   readonly atLeast: number;
   readonly timeoutMs: number;
   readonly answerMs: number;
-  /** How to ask; null: there is nobody to ask. */
+  /** Prompts the user. Null if the program is not interactive. */
   readonly ask: ((question: Question) => Promise<string>) | null;
-  /** With nobody to ask, or no answer, and no worker: to wait on instead of giving up. */
+  /** Whether to keep waiting by default, instead of giving up, if no worker has started by the timeout. */
   readonly waitsOn?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
@@ -31,7 +30,9 @@ interface AwaitOptions {
 const tickMs = 1_000;
 
 /**
- * @returns whether to go on; false: the user wants to stop
+ * Waits for the first workers.
+ *
+ * @returns false if the user chose to abort
  * @throws WorkersNotStartedError; the signal's reason
  */
 export async function awaitWorkers(
@@ -46,7 +47,7 @@ export async function awaitWorkers(
   const signals = options.signal === undefined ? [] : [options.signal];
   const signal = AbortSignal.any([stop.signal, ...signals]);
   const enough = cluster.waitForWorkers(options.atLeast, { signal });
-  // Looked at below; until then its failure is nobody's.
+  // Avoid an unhandled rejection. The loop below awaits this promise.
   enough.catch(() => {});
   try {
     for (;;) {
@@ -106,12 +107,12 @@ function progressOf(cluster: StartingCluster) {
   return { ready, wanted, others: describeJobs(cluster.jobs()) };
 }
 
-/** `2 pending: Resources, 1 starting`; jobs whose workers are there are not worth a word. */
+/** Summarizes the jobs that have no workers yet, such as `2 pending: Resources, 1 starting`. */
 function describeJobs(jobs: readonly JobReport[]): string {
   const counts = new Map<string, number>();
   for (const { workers, phase, batchState, reason } of jobs) {
     if (workers > 0 || phase === "over") continue;
-    // Of a job that runs without a worker as yet, ours says more.
+    // For a running job without workers, our phase is more informative than RUNNING.
     const word = batchState === "" || batchState === "RUNNING" ? phase : batchState;
     const state = word.toLowerCase();
     const text = reason === "" ? state : `${state}: ${reason}`;

@@ -1,5 +1,5 @@
-// The cluster that a map gets on a batch system that it names. Only SLURM is found without being named:
-// `qsub` alone is the command of four systems.
+// The cluster providers for maps that name their batch system. Only SLURM is detected automatically,
+// because `qsub` alone could belong to any of four systems.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
 import { counted, formatBytes } from "@acme/runtime/text";
@@ -46,7 +46,7 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
   },
 }));
 
-/** One call runs in each job. What the map does not say comes from the configuration. */
+/** Returns a map's cluster options, with one call per job. Unspecified options come from the configuration. */
 export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { cpus = 1, memoryBytes = wish.memPerWorker } = wish.needs ?? {};
   const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
@@ -76,7 +76,7 @@ export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
 
 const sgeMemory = /mem\w*=/;
 
-/** Each site names these itself: the usual names count unless the user has given the site's. */
+/** Requests cores and memory under their usual names, unless the user has given the site's own directives. */
 function forGridEngine(given: readonly string[], cpus: number, memoryMib: number | null): string[] {
   const lacks = (pattern: RegExp) => !given.some((line) => pattern.test(line));
   return [

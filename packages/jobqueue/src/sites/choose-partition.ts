@@ -1,5 +1,4 @@
-// Which partition a cluster of workers goes to: the one that is named, or the smallest that suffices.
-// Must not know how partitions are found out.
+// Chooses the partition for a cluster: the one that the user names, or the smallest with enough memory.
 
 import { JobOptionError } from "../errors.js";
 import { mib } from "./memory-request.js";
@@ -8,16 +7,16 @@ import type { Partition } from "./partitions.js";
 export interface PartitionChoice {
   /** A name, or `"auto"`. */
   readonly wanted: string;
-  /** Of one worker; null: nothing is known, so the default partition is as good as any. */
+  /** The memory that one worker needs. If null, the default partition is used. */
   readonly needMib: number | null;
-  /** Never chosen, and refused when named. */
+  /** Partitions that are never chosen, and are rejected if named. */
   readonly excluded: readonly string[];
-  /** The size in a name: its first group is gigabytes; null: names say nothing. */
+  /** Captures the gigabytes in a partition's name. Null if the names do not contain sizes. */
   readonly sizeInName: RegExp | null;
   readonly cushionMib: number;
 }
 
-/** @throws JobOptionError with the names there are */
+/** @throws JobOptionError if the named partition is not available, or none is suitable */
 export function choosePartition(all: readonly Partition[], choice: PartitionChoice): Partition {
   const allowed = all.filter(({ name }) => !choice.excluded.includes(name));
   if (choice.wanted === "auto") return smallestSufficient(allowed, choice);
@@ -35,7 +34,7 @@ function smallestSufficient(all: readonly Partition[], choice: PartitionChoice):
   if (needMib === null) return first;
   const sized = up.map((partition) => ({ partition, size: sizeOf(partition, choice) }));
   const enough = sized.filter(({ size }) => size - cushionMib >= needMib);
-  // Among equals the default one, then SLURM's own order: the sort keeps it.
+  // Break ties in favour of the default partition, and then by SLURM's order, since the sort is stable.
   enough.sort(
     (a, b) => a.size - b.size || Number(b.partition.isDefault) - Number(a.partition.isDefault),
   );
@@ -46,7 +45,7 @@ function smallestSufficient(all: readonly Partition[], choice: PartitionChoice):
   throw new JobOptionError("partition", why);
 }
 
-/** What one worker can have there at most, in MiB. */
+/** Returns the most memory that one worker can get in a partition, in MiB. */
 function sizeOf(partition: Partition, { sizeInName }: PartitionChoice): number {
   const gigabytes = sizeInName?.exec(partition.name)?.[1];
   const named = gigabytes === undefined ? null : (Number(gigabytes) * 1e9) / mib;

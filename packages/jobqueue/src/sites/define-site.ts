@@ -1,5 +1,5 @@
-// The functions that users call: one for every SLURM, two for the sites we know, and the way to make
-// one for another site. Must hold no decisions.
+// The public setup functions: a generic one for any SLURM cluster, two for known sites, and `defineSite`
+// for creating more.
 import type { Client } from "@acme/client";
 import { expectKind } from "@acme/protocol";
 import { JobOptionError } from "../errors.js";
@@ -38,7 +38,7 @@ export function defineSite(site: Site): ClusterSetup {
   expectKind(["the name of a site", site.name], "text", right);
   return async (first?: number | SetupOptions, partition?: string, options?: SetupOptions) => {
     if (typeof first === "object" || first === undefined) return setUpSite(first ?? {}, site);
-    // In ACME the partition comes first.
+    // Catch swapped arguments: Python's ACME takes the partition first.
     if (typeof first !== "number" || typeof partition !== "string") {
       const right = `${site.name}(10, "8GBXS")`;
       throw new JobOptionError(

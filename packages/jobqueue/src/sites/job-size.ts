@@ -1,5 +1,4 @@
-// The size and number of the SLURM jobs of a setup, and the sentence that tells the user of them.
-// Must not know how the partition's limits and nodes are found out.
+// Computes the size and number of a setup's SLURM jobs, and the message that describes them to the user.
 import { counted } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedGpus, directedMib, lastValue } from "../drivers/sbatch-options.js";
@@ -20,18 +19,18 @@ import { type Demand, fillNodes } from "./whole-nodes.js";
 
 interface JobSize {
   readonly options: JobQueueOptions & { readonly nWorkers: number };
-  /** What is asked for, as in "asking for …". */
+  /** A description of the request, which follows "asking for". */
   readonly text: string;
   readonly warnings: readonly string[];
 }
 
 export interface SizeFacts extends PartitionLimits {
-  /** Those of the partition if each job gets a whole one, else none. */
+  /** The partition's nodes if each job gets a whole node, and otherwise empty. */
   readonly wholeNodes: readonly SlurmNode[];
   readonly memFromQos?: boolean | undefined;
-  /** The site's configuration leaves `--mem` out of scripts. */
+  /** Whether the site's configuration omits `--mem` from job scripts. */
   readonly skipsMemory: boolean;
-  /** SLURM ends a whole job when one of its processes runs out of memory (`OOMKillStep`). */
+  /** Whether SLURM kills a whole job when one of its processes runs out of memory (`OOMKillStep`). */
   readonly endsJobsOnOom?: boolean;
 }
 
@@ -44,7 +43,7 @@ export function sizeJobs(setup: Setup, facts: SizeFacts): JobSize {
     const described = asDescribed(setup, request, facts);
     return { ...described, warnings: [...warnings, ...described.warnings] };
   }
-  // Nothing says how many calls may share GPUs that only a directive requests.
+  // If only a raw directive requests GPUs, we do not know how many calls can share them.
   const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
   const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, facts);
   if (filled !== undefined) return { ...filled, warnings };
@@ -61,11 +60,11 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
   const cores = Math.max(request.cores, processes);
   const directed = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
   const isOwn = directed === undefined && !facts.skipsMemory;
-  // A worker is held to what its job has, unless the user has given it a limit of its own.
+  // Limit a worker to the memory that the directives request, unless the user has set `memPerWorker`.
   const memoryMib = (setup.memPerWorker === "auto" && directed) || request.memoryMib;
   const wanted = isOwn ? coordinatorMib : 0;
   const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, wanted, facts);
-  // Cores that only come with the memory are no room for a second call.
+  // Extra cores that are requested only to get enough memory must not run additional calls.
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
@@ -78,7 +77,7 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
   };
 }
 
-/** Each worker is as large as on a shared node. Undefined if no node is known to hold one. */
+/** Fills whole nodes with workers of the usual size. Returns undefined if no known node fits a worker. */
 function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: SizeFacts) {
   const { coordinatorMib = 0, cushionMib } = setup;
   const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
@@ -94,7 +93,7 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: 
   const filling = fillNodes(nodes, worker, demand);
   if (filling === undefined) return undefined;
   const { workers, smallest } = filling;
-  // The default is per CPU, and a core comes with all its threads.
+  // The default memory is per CPU, so scale it by the number of hardware threads per core.
   const usualMib = ((request.memoryMib ?? Infinity) * smallest.cpus) / smallest.cores;
   const eachMib = wishedMib ?? Math.floor(Math.min(usualMib, smallest.memoryMib / workers));
   const jobMib = workers * eachMib + coordinatorMib;
@@ -104,7 +103,8 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: 
     jobCpu: Math.max(workers * cores, forcedCores(jobMib, facts)),
     allocatedCpus: smallest.cpus,
     ...(gpus > 0 && { gpus: workers * gpus }),
-    // One call must not end all workers of its node. Releases without that setting refuse the option.
+    // One call's OOM must not kill the node's other workers. Releases without `OOMKillStep` reject this
+    // option.
     ...(facts.endsJobsOnOom && { jobExtraDirectives: ["--oom-kill-step=0", ...directives] }),
     processes: workers,
     nWorkers: filling.nodes * workers,

@@ -1,16 +1,16 @@
-// Every number that bounds what a map asks of a batch system by itself.
-// What bounds commands and their repetition belongs to the shell and the core.
+// Limits on what a map requests from a batch system by default. Command and retry limits are in the shell
+// and the core.
 
 export const siteLimits = Object.freeze({
-  /** More workers are not asked for unless somebody says so, except to fill the last node. */
+  /** The default maximum number of workers. It may be exceeded to fill the last node. */
   workersUnasked: 100,
-  /** The same for whole nodes, however few calls each of them holds. */
+  /** The default maximum number of whole nodes, however few calls fit on each. */
   nodesUnasked: 10,
-  /** A whole node is not divided among more workers than leaves each this much memory. */
+  /** The minimum memory per worker when a whole node is divided among workers. */
   leastWorkerMib: 250,
-  /** Jobs are submitted without knowing the limits of the accounting if its database takes longer to answer. */
+  /** Timeout for querying the accounting database. After it, jobs are submitted without knowing the limits. */
   accountingAnswerMs: 5_000,
-  /** Older releases of PBS refuse longer names of jobs. */
+  /** Older PBS releases reject longer job names. */
   pbsNameLength: 15,
   nameLength: 64,
 });

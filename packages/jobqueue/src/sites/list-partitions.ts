@@ -1,5 +1,4 @@
-// Asks SLURM for its partitions and their limits. What is answered is read in partitions.ts.
-// Must not know what is wanted of them.
+// Queries SLURM for its partitions, nodes, settings and limits.
 
 import { userInfo } from "node:os";
 import { orElse } from "@acme/runtime/values";
@@ -19,8 +18,9 @@ import { parseNodes, type SlurmNode } from "./nodes.js";
 import { type Partition, parsePartitions, parseQosMemory, sinfoFormat } from "./partitions.js";
 
 /**
- * @param isNamed - somebody has named one: it may be hidden, and is there all the same
- * @returns null: there is no SLURM on this machine
+ * Lists SLURM's partitions, or returns null if SLURM is not installed.
+ *
+ * @param isNamed - whether the user has named a partition, in which case hidden partitions are included
  * @throws CommandError, BatchOutputError
  */
 export async function listPartitions(
@@ -30,7 +30,7 @@ export async function listPartitions(
   const all = isNamed ? ["--all"] : [];
   const sinfo = ["sinfo", "--noheader", "--exact", ...all, `--format=${sinfoFormat}`];
   try {
-    // One after the other: where the first fails, the second may wait for long.
+    // Run these sequentially, because scontrol may hang for a long time in cases where sinfo fails.
     const kinds = await commands.run({ argv: sinfo, unset: ["SINFO_*"] });
     const argv = ["scontrol", "--oneliner", ...all, "show", "partition"];
     const partitions = await commands.run({ argv });
@@ -41,7 +41,7 @@ export async function listPartitions(
   }
 }
 
-/** Without accounting there are no qualities of service, and so no limits of theirs. */
+/** Looks up the memory limit of a partition's QOS. Sites without accounting have no such limit. */
 export async function limitsOf(partition: Partition, commands: Commands): Promise<PartitionLimits> {
   const { qos } = partition;
   if (qos === null) return { partition, qosMemoryMib: null };
@@ -55,20 +55,20 @@ export async function limitsOf(partition: Partition, commands: Commands): Promis
   }
 }
 
-/** The settings of the whole cluster by name; none where the site hides them. */
+/** Returns SLURM's cluster-wide settings by name. The map is empty if the site hides them. */
 export async function clusterSettings(commands: Commands): Promise<Map<string, string>> {
   const lines = (await show(commands, "show", "config")).matchAll(/^(\w+)[ \t]*= *(.*?) *$/gm);
   return new Map([...lines].map(([, name = "", value = ""]) => [name, value]));
 }
 
-/** Empty for what the site hides from users. */
+/** Runs scontrol. Returns "" if the site hides the information from users. */
 const show = (commands: Commands, ...what: string[]): Promise<string> =>
   commands.run({ argv: ["scontrol", ...what] }).catch((error: unknown) => {
     if (error instanceof CommandError && !error.transient) return "";
     throw error;
   });
 
-/** None where they are not enforced, or the accounting's database does not tell them. */
+/** Returns the user's accounting limits. They are empty if not enforced, or if the query fails. */
 export async function accountingLimitsOf(
   charge: Omit<Charge, "cluster">,
   settings: ReadonlyMap<string, string>,
@@ -94,7 +94,7 @@ export async function accountingLimitsOf(
   }
 }
 
-/** The nodes of a partition if jobs with these directives get whole ones, else none. */
+/** Returns a partition's nodes if jobs with these directives get whole nodes, and otherwise an empty list. */
 export async function wholeNodesOf(
   partition: Partition,
   directives: readonly string[],

@@ -1,5 +1,5 @@
-// What all clusters have in common that a map starts by itself: how many jobs there are, what they ask
-// for besides cores and memory, and the wait for the first one.
+// Code shared by all clusters that a map starts automatically: the number of jobs, their options other than
+// cores and memory, and the wait for the first worker.
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { loadConfig } from "@acme/config";
 import { spellingFor } from "@acme/runtime/text";
@@ -12,21 +12,21 @@ import { siteLimits } from "./limits.js";
 import { type CallMemory, mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
 
-/** Until it is said that it goes on with those that are there. */
+/** The timeout that the status line shows without `setupTimeout`. The wait continues after it. */
 const waitMs = 60_000;
 
 export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
   workers ??
   (calls === undefined ? undefined : Math.max(1, Math.min(calls, siteLimits.workersUnasked)));
 
-/** Such a cluster begins with the jobs that it adopts, if any, and the map asks for more when it needs them. */
+/** Whether a cluster starts with only its adopted jobs, and leaves it to the map to request more. */
 export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
   workers === 0 && isOneOfSeveral === true;
 
 export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
   Math.ceil(coordinatorBytes / mib);
 
-/** Undefined unless the calls have said how much memory they need. */
+/** Returns the memory requested per call, or undefined if the user has not specified it. */
 export function callMemoryOf({
   needs,
   advice,
@@ -35,7 +35,7 @@ export function callMemoryOf({
   return bytes > 0 ? { memoryMib: Math.ceil(bytes / mib), spell: spellingFor(advice) } : undefined;
 }
 
-/** A name that the batch system takes, and that is safe in the names of log files; undefined if none is left. */
+/** Sanitizes a job name for the batch system and for log file names. Returns undefined if nothing remains. */
 function jobNameFor(system: BatchSystem, name = ""): string | undefined {
   const words = name
     .normalize("NFKD")
@@ -44,7 +44,7 @@ function jobNameFor(system: BatchSystem, name = ""): string | undefined {
   if (words === null) return undefined;
   // OAR takes only letters, digits and underscores.
   const joined = system === "oar" ? words.join("_").replace(/\W/g, "_") : words.join("_");
-  // Grid Engine and PBS want a letter first, and Grid Engine keeps three words for itself.
+  // Grid Engine and PBS require a leading letter, and Grid Engine reserves three names.
   const isRefused = system !== "slurm" && /^\d|^(?:all|none|template)$/i.test(joined);
   const isPbs = system === "pbs" || system === "moab";
   const length = isPbs ? siteLimits.pbsNameLength : siteLimits.nameLength;
@@ -52,8 +52,8 @@ function jobNameFor(system: BatchSystem, name = ""): string | undefined {
 }
 
 /**
- * Only the options that are given, so that the site's own apply otherwise. The prologue follows the
- * configured one, and the configured directives come before the map's.
+ * Returns the job options that a map specifies, omitting unset ones so that the site's defaults apply. The
+ * map's prologue and directives follow the configured ones.
  */
 export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { walltime, account, prologue, needs, kept } = wish;
@@ -67,7 +67,11 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
 }
 
-/** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */
+/**
+ * Waits for the first worker, and closes the cluster on failure.
+ *
+ * @throws WorkersNotStartedError; the signal's reason
+ */
 export async function awaitFirstWorker<C extends JobQueueCluster>(
   cluster: C,
   line: StatusLine,
@@ -75,7 +79,7 @@ export async function awaitFirstWorker<C extends JobQueueCluster>(
 ): Promise<C> {
   if (isOneOfSeveral) return cluster;
   try {
-    // Neither the program nor spark-submit has said how many.
+    // Neither the program nor spark-submit has specified a number of workers.
     if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);
     const timeoutMs = setupTimeout === undefined ? waitMs : setupTimeout * 1_000;
     const waitsOn = setupTimeout === undefined;

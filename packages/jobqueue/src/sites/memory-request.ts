@@ -1,5 +1,5 @@
-// How much memory and how many cores one job asks for: the user's wish within the partition's
-// limits, and a good share where nothing is wished. Must not know where the limits come from.
+// Computes the memory and cores that one job requests: the user's values within the partition's limits, or
+// a fair share of a node by default.
 
 import { parseBytes } from "@acme/config";
 import { counted, type Spelling } from "@acme/runtime/text";
@@ -13,44 +13,43 @@ export const mib = 1024 ** 2;
 /** The user's own request for the memory of a call, without what its worker needs. */
 export interface CallMemory {
   readonly memoryMib: number;
-  /** For advice that names the option. */
+  /** Formats option names in advice for the user's interface: code or command line. */
   readonly spell: Spelling;
 }
 
-/** Such as `--mem-per-call 1700MiB or less`. */
+/** Formats advice such as `--mem-per-call 1700MiB or less`. */
 export function atMostText(callMib: number, spell: Spelling): string {
   const size = `${callMib}MiB`;
   return `${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)} or less`;
 }
 
 export interface RequestWish {
-  /** `"auto"`: as much as the partition has for a worker. */
+  /** A size, or `"auto"` to derive it from the partition. */
   readonly memPerWorker: string | number;
-  /** Null: as many as go with the memory. */
+  /** If null, the number of cores is derived from the memory. */
   readonly coresPerWorker: number | null;
-  /** The memory is what one call needs: the job gets more cores for it, and never less of it. */
+  /** Whether a single call needs this memory. If so, cores are added as necessary and it is never reduced. */
   readonly isForOneCall?: boolean;
-  /** Of a map whose calls have said how much memory they need. */
+  /** Set for a map that specifies its memory per call. */
   readonly call?: CallMemory | undefined;
-  /** What is left of a limit for all that is not the worker itself. */
+  /** A safety margin below the memory limit, for processes other than the worker. */
   readonly cushionMib: number;
-  /** The site means the limit of a partition's quality of service as the size of a job. */
+  /** Whether the site intends the memory limit of a partition's QOS as the default job size. */
   readonly memFromQos?: boolean | undefined;
 }
 
 export interface JobRequest {
-  /** Null: nothing is known, so nothing is asked for. */
+  /** Null if no size is known, in which case no memory is requested. */
   readonly memoryMib: number | null;
   readonly cores: number;
-  /** What the user should know. */
   readonly warnings: readonly string[];
 }
 
-/** Limits of one partition; the quality of service counts before the partition's own. */
+/** The limits of one partition. Those of its QOS take precedence over its own. */
 export interface PartitionLimits {
   readonly partition: Partition;
   readonly qosMemoryMib: number | null;
-  /** `MaxMemPerCPU` of the whole cluster, which counts for partitions without a memory limit of their own. */
+  /** The cluster-wide `MaxMemPerCPU`, which applies to partitions without their own memory limit. */
   readonly clusterMemPerCpuMib?: number | null;
   readonly accounting?: AccountingLimits;
 }
@@ -61,7 +60,7 @@ export function memoryPerCoreLimit(limits: PartitionLimits): number | null {
   return maxMemPerCpuMib ?? (maxMemPerNodeMib === null ? limits.clusterMemPerCpuMib : null) ?? null;
 }
 
-/** Less per core is a default that nobody has thought about. */
+/** A smaller `DefMemPerCPU` is probably not deliberate, and is raised to this value. */
 const leastMemPerCpuMib = 1000;
 
 /** @throws JobOptionError */
@@ -89,10 +88,9 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
 }
 
 /**
- * The request with room for the coordinator of a detached run, as far as the limits allow it without
- * more cores.
+ * Adds memory for a detached run's coordinator to a request, as far as the limits allow without more cores.
  *
- * @returns `jobMib` null: no memory is asked for
+ * @returns the total and the added memory. `jobMib` is null if no memory is requested.
  */
 export function withCoordinator(
   { memoryMib, cores }: Pick<JobRequest, "memoryMib" | "cores">,
@@ -111,7 +109,7 @@ export function withCoordinator(
   return { jobMib: addedMib === 0 ? memoryMib : baseMib + addedMib, addedMib };
 }
 
-/** The end of the line that says what is asked for. */
+/** Describes the coordinator's memory, for the end of the "asking for" message. */
 export function coordinatorText(wantedMib: number, addedMib: number): string {
   if (wantedMib === 0) return "";
   if (addedMib === 0) return `; the coordinator's ${wantedMib} MiB could not be added`;
@@ -127,7 +125,7 @@ export function parseMemory(value: string | number): number | null {
   throw new JobOptionError("memPerWorker", "a worker's memory must be above 0");
 }
 
-/** The most that a job with so many cores may have, in MiB; null: unknown. */
+/** Returns the maximum memory in MiB for a job with this many cores, or null if unknown. */
 export function limitFor(cores: number, limits: PartitionLimits): number | null {
   const { partition, qosMemoryMib } = limits;
   const perCore = partition.maxMemPerCpuMib;
@@ -139,7 +137,8 @@ export function limitFor(cores: number, limits: PartitionLimits): number | null 
   return known.length === 0 ? null : Math.min(...known);
 }
 
-// What a worker gets that did not ask. Limits of whole nodes and jobs are no shares.
+// Returns a worker's default memory. Per-node and per-job limits are too large for that, unless
+// `memFromQos` is set.
 function shareOf(wish: RequestWish, { partition, qosMemoryMib }: PartitionLimits): number | null {
   const cores = wish.coresPerWorker ?? 1;
   const perCore = partition.maxMemPerCpuMib ?? perCoreMib(partition);
@@ -148,7 +147,7 @@ function shareOf(wish: RequestWish, { partition, qosMemoryMib }: PartitionLimits
   return share === null ? null : Math.max(1, share - wish.cushionMib);
 }
 
-/** A share that nobody has asked for must not be the reason why a job is refused. */
+/** Caps the default memory at the accounting limit, so that a default never gets a job rejected. */
 const withinAccounting = (shareMib: number | null, { accounting }: PartitionLimits) =>
   shareMib && Math.min(shareMib, accounting?.memoryMib?.amount ?? Infinity);
 
@@ -157,7 +156,7 @@ function perCoreMib({ defMemPerCpuMib, nodeMemoryMib, nodeCpus }: Partition): nu
   return nodeMemoryMib === null || nodeCpus === null ? null : nodeMemoryMib / nodeCpus;
 }
 
-// As many as SLURM would count for this memory, so that none lies idle beside its worker.
+// Returns the number of cores that correspond to this much memory, so that none is left idle.
 function coresFor(memoryMib: number | null, limits: PartitionLimits): number {
   const perCore = perCoreMib(limits.partition);
   if (memoryMib === null || perCore === null) return 1;
@@ -165,7 +164,7 @@ function coresFor(memoryMib: number | null, limits: PartitionLimits): number {
   return Math.max(filling, forcedCores(memoryMib, limits));
 }
 
-/** The fewest that a job with so much memory may have. */
+/** Returns the minimum number of cores that `MaxMemPerCPU` requires for this much memory. */
 export function forcedCores(
   memoryMib: number,
   { partition, qosMemoryMib }: PartitionLimits,

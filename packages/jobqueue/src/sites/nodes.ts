@@ -1,10 +1,9 @@
-// What SLURM says of its nodes, as data: what a job that has a whole node can use of it.
-// Must not know how the commands are run, nor what is asked for.
+// Parses SLURM's node list into the resources that a whole-node job can use.
 import { fieldsOf } from "./partitions.js";
 
 /** A node, without the cores and memory that the site keeps for the system. */
 export interface SlurmNode {
-  /** As SLURM counts them: hardware threads at most sites that have them. */
+  /** CPUs as SLURM counts them, which at most sites means hardware threads. */
   readonly cpus: number;
   /** Physical cores. */
   readonly cores: number;
@@ -33,14 +32,14 @@ export function parseNodes(scontrol: string, partition: string): SlurmNode[] {
   });
 }
 
-/** From a list such as `gpu:a100:4(S:0-1),shard:16`. */
+/** Counts the GPUs in a list such as `gpu:a100:4(S:0-1),shard:16`. */
 function gpusIn(gres: string): number {
   const entries = gres.replace(/\(.*?\)/g, "").split(",");
   const counts = entries.map((entry) => /^gpu(?::.+)?:(\d+)$/.exec(entry)?.[1] ?? 0);
   return counts.reduce<number>((sum, count) => sum + Number(count), 0);
 }
 
-/** The nodes with these features; all of them if none has, as for an expression that is not understood. */
+/** Returns the nodes that meet a `--constraint`. If none does, as with unsupported syntax, returns all nodes. */
 export function meeting(nodes: readonly SlurmNode[], constraint: string | undefined) {
   const alternatives = constraint?.split("|").map((one) => one.split(/[&,]/)) ?? [];
   const chosen = nodes.filter(({ features }) =>

@@ -1,17 +1,16 @@
-// What SLURM's commands say of its partitions, as data: limits, sizes of nodes, quality of service.
-// Must not know how the commands are run, nor what is asked for.
+// Parses SLURM's partitions, with their limits, node sizes and QOS.
 import { BatchOutputError } from "../errors.js";
 
-/** A part of a cluster, as far as requests of memory and cores are concerned. */
+/** The properties of a SLURM partition that affect requests for memory and cores. */
 export interface Partition {
   readonly name: string;
   readonly isDefault: boolean;
   readonly isUp: boolean;
-  /** Each job gets whole nodes, however little it asks for. */
+  /** Whether every job gets whole nodes, regardless of its request. */
   readonly isExclusive?: boolean;
-  /** What a job gets per core if it does not ask; null: SLURM is not told. */
+  /** The default memory per CPU. Null if it is not configured. */
   readonly defMemPerCpuMib: number | null;
-  /** The same per job, where the site has set that instead. */
+  /** The default memory per node, if the site has configured that instead. */
   readonly defMemPerNodeMib: number | null;
   /** Asking for more per core makes SLURM allot more cores. */
   readonly maxMemPerCpuMib: number | null;
@@ -23,7 +22,7 @@ export interface Partition {
   readonly nodeCpus: number | null;
 }
 
-/** One kind of node: its partition and default mark, state, cores, memory. */
+/** The columns are the partition (with `*` for the default), its state, and a node type's CPUs and memory. */
 export const sinfoFormat = "%P|%a|%c|%m";
 
 interface NodeKind {
@@ -66,7 +65,7 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
 }
 
 /**
- * The memory that one job of a quality of service may have, in MiB; null: no limit.
+ * Returns a QOS's memory limit per job in MiB, or null if it has none.
  *
  * @param sacctmgr - output of `sacctmgr --parsable2 --noheader show qos ... format=MaxTRES`
  */
@@ -100,7 +99,7 @@ function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
 export const fieldsOf = (line: string): Map<string, string> =>
   new Map([...line.matchAll(/(\S+?)=(\S*)/g)].map(([, name = "", value = ""]) => [name, value]));
 
-/** `UNLIMITED` and 0 mean that there is none. */
+/** Parses a limit. Returns null for `UNLIMITED` and 0. */
 function limitOf(text: string | undefined): number | null {
   const limit = Number(text);
   return Number.isFinite(limit) && limit > 0 ? limit : null;

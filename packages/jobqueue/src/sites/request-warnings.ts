@@ -1,5 +1,6 @@
-// Warns of jobs that cost more cores than the calls have asked for, or that a limit will never let start.
-// Where the memory that acme adds to a call's own is the cause, it names the largest request that avoids it.
+// Warns about jobs that use more cores than their calls requested, or that exceed a limit and so can never
+// start. If acme's memory overhead is the cause, the warning gives the largest request that avoids the
+// problem.
 import { counted } from "@acme/runtime/text";
 import type { AccountingLimit } from "./accounting-limits.js";
 import { atMostText, memoryPerCoreLimit, type PartitionLimits } from "./memory-request.js";
@@ -9,7 +10,7 @@ import type { Setup } from "./setup-options.js";
 interface AskedJob {
   readonly cores: number;
   readonly gpus: number;
-  /** Of its worker; null if no memory is requested. */
+  /** The worker's memory. Null if no memory is requested. */
   readonly memoryMib: number | null;
 }
 

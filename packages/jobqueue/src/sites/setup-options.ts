@@ -1,5 +1,5 @@
-// Options of the setup functions: how they may be given, what they mean with a site's own, and which
-// of them are for the cluster. Must not know what SLURM has.
+// The options of the setup functions. Validates them, applies a site's defaults, and separates out those
+// that are passed to the cluster.
 
 import { existsSync } from "node:fs";
 import { parseDurationMs } from "@acme/config";
@@ -42,22 +42,22 @@ export interface SetupOptions
   memCushion?: string | number | undefined;
 }
 
-/** All that a setup has to know, checked. */
+/** The validated options of a setup function. */
 export interface Setup {
   readonly nWorkers: number;
   readonly partition: string | null;
   readonly memPerWorker: string | number;
   readonly estimateMib: number | null;
   readonly coresPerWorker: number | null;
-  /** Cores and memory are what one call needs. */
+  /** Whether the cores and memory are the needs of a single call. */
   readonly isForOneCall?: boolean;
-  /** What the user has requested of that memory. */
+  /** The part of that memory which the user has requested for the call. */
   readonly call?: CallMemory | undefined;
   /** Memory to request besides the workers', for the coordinator of a detached run. */
   readonly coordinatorMib?: number;
-  /** The jobs are described, but none is submitted yet. */
+  /** Whether to start the cluster without submitting any jobs yet. */
   readonly asksForNone?: boolean;
-  /** Of a map, whose jobs fill whole nodes; a setup function gets the jobs that it describes. */
+  /** Set for a map, whose jobs may be enlarged to fill whole nodes. The jobs of a setup function never are. */
   readonly demand?: Demand;
   readonly processes: number;
   readonly atLeast: number;
@@ -65,7 +65,7 @@ export interface Setup {
   readonly interactive: boolean | null;
   readonly answerMs: number;
   readonly cushionMib: number;
-  /** What the cluster is started with. */
+  /** The options to pass to the cluster. */
   readonly cluster: JobQueueOptions;
 }
 
@@ -78,7 +78,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
     partition,
     memPerWorker = site.memPerWorker,
     memoryEstimate,
-    // Who asks for memory gets the cores that go with it.
+    // If the user specifies memory but not cores, derive the cores from the memory.
     coresPerWorker = options.memPerWorker === undefined ? site.coresPerWorker : null,
     processesPerWorker = 1,
     nWorkersStartup = 1,
@@ -115,7 +115,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
 const filledIn = (site: Site) => ({
   nWorkers: site.nWorkers ?? plainSite.nWorkers,
   memPerWorker: site.memPerWorker ?? plainSite.memPerWorker,
-  // Null is a choice.
+  // Do not use `??` here, because null is a meaningful value.
   coresPerWorker:
     site.coresPerWorker === undefined ? plainSite.coresPerWorker : site.coresPerWorker,
   timeoutS: site.timeoutS ?? plainSite.timeoutS,
@@ -145,16 +145,14 @@ function logFolder(folder: OutputChoice["folder"]): JobQueueOptions {
   throw new JobOptionError("jobExtra", `--output: there is no folder ${folder}`);
 }
 
-/** Bytes of so many MiB, and as sbatch is told: whole gigabytes would be more than asked for. */
+/** Returns the memory options. sbatch gets an exact size in MiB, which would otherwise be rounded up to GiB. */
 export function memoryOptions(memoryMib: number | null, jobMib = memoryMib): JobQueueOptions {
   const memory = memoryMib === null ? false : memoryMib * mib;
   return jobMib === null ? { memory } : { memory, jobMemory: `${jobMib}M` };
 }
 
-// Refuses options that a setup function has not, and says what was probably meant: ACME's name, or
-// that of a cluster's own option. Must not know what the options do.
 
-/** Those that clusters have not. */
+/** The options that setup functions have and clusters do not. */
 const setupOnly = [
   "partition",
   "memPerWorker",
@@ -176,7 +174,11 @@ const instead: ReadonlyMap<string, string> = new Map(
 const all = [...setupOnly, ...Object.keys(clusterOnly), ...Object.keys(jobSettings)];
 const known = all.filter((name) => !instead.has(name));
 
-/** @throws JobOptionError */
+/**
+ * Rejects an unknown option. Suggests the right name if the user wrote ACME's or a cluster's.
+ *
+ * @throws JobOptionError
+ */
 function refuseUnknown(options: object): void {
   const unknown = unknownOption(options, known);
   if (unknown === undefined) return;

@@ -1,5 +1,5 @@
-// From a site and a user's wishes to a client: partitions are looked up, one is chosen, workers are
-// asked for and waited for. What decides is in the rooms beside this one.
+// Implements the setup functions: lists the partitions, chooses one, submits jobs, waits for their workers
+// and connects a client.
 
 import { hostname } from "node:os";
 import {
@@ -37,7 +37,7 @@ import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { optionsOfPlace, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
 
-/** @throws what {@link defineSite} says of the function that it makes */
+/** @throws the errors listed at {@link defineSite} */
 export async function setUpSite(options: SetupOptions, site: Site): Promise<Client> {
   const setup = readSetup(options, site);
   const around = await clientOfTask(site.name);
@@ -65,15 +65,15 @@ interface WorkersStart {
   readonly site: Site;
   readonly line: StatusLine;
   readonly signal?: AbortSignal | undefined;
-  /** When time is up and nobody says otherwise, jobs are waited for as long as it takes. */
+  /** Whether to keep waiting after the timeout, unless the user aborts. */
   readonly waitsOn?: boolean | undefined;
 }
 
 /**
  * Submits jobs and waits for the first workers.
  *
- * @returns null: there is no SLURM on this machine
- * @throws what {@link defineSite} says; the signal's reason
+ * @returns null if SLURM is not installed
+ * @throws the errors listed at {@link defineSite}; the signal's reason
  */
 export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | null> {
   const { setup, line, signal } = start;
@@ -83,7 +83,7 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
   if (partitions === null) return null;
   signal?.throwIfAborted();
   const cluster = await startOn(partitions, commands, start);
-  // Between the lines of the start, not in the middle of one.
+  // Print log messages through the status line, so that they do not break into the middle of it.
   const { logLevel = "warn" } = setup.cluster;
   cluster.on("log", ({ level, text }) => {
     if (loudness.indexOf(level) >= loudness.indexOf(logLevel)) line.say(`${level}: ${text}`);
@@ -107,7 +107,7 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
   }
 }
 
-/** One without workers is of no use to anybody: it is closed. */
+/** Returns the current client if it has workers. A client without workers is closed. */
 async function healthyClient(): Promise<Client | undefined> {
   const client = currentClient();
   if (client === undefined) return undefined;
@@ -154,7 +154,7 @@ async function startOn(
     ...options,
     queue: partition.name,
     nWorkers: setup.asksForNone ? undefined : options.nWorkers,
-    // It is said by this line instead.
+    // `startWorkers` prints the log through the status line instead.
     logLevel: "silent",
   });
 }
@@ -189,7 +189,7 @@ async function sizeFacts(
 const defaultOf = (partitions: readonly Partition[]): string =>
   partitions.find(({ isDefault }) => isDefault)?.name ?? "auto";
 
-/** The client that the cluster ends with, and that maps take unless told otherwise. */
+/** Connects a client that closes the cluster with it, and makes it the default for maps. */
 async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine): Promise<Client> {
   const client = await Client.connect(cluster, { closesCluster: true });
   setCurrentClient(client.unref());

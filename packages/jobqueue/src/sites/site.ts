@@ -1,5 +1,5 @@
-// What is particular about an institution's SLURM, as data: a page of configuration is all that a
-// new site needs. Must not know how clusters are started.
+// Describes an institution's SLURM conventions as data, so that a new site needs only configuration.
+// Includes the built-in sites.
 import { existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { networkInterfaces, userInfo } from "node:os";
@@ -43,7 +43,7 @@ export interface Site {
   readonly options?: JobQueueOptions | undefined;
 }
 
-/** A plain SLURM. */
+/** The defaults for a generic SLURM cluster. */
 export const plainSite = {
   name: "slurmClusterSetup",
   excludedPartitions: [],
@@ -56,8 +56,7 @@ export const plainSite = {
   isForgiving: false,
 } as const satisfies Site;
 
-// The sites that we know, as their own documentation and tools describe them. Must hold nothing but
-// data.
+// The settings of the sites below come from their own documentation and tools.
 
 /** Ernst Strüngmann Institute, Frankfurt. */
 export const esiSite: Site = {
@@ -90,11 +89,11 @@ export const bicSite: Site = {
   openPorts: [60_001, 63_000],
 };
 
-/** Those that can be recognized. */
+/** The sites that are recognized by host name. */
 export const knownSites: readonly Site[] = [esiSite, bicSite];
 
-// What of a site's data holds for this machine and this user: the folder of logs, the address and
-// port towards the nodes. Where the machine is no part of the site, nothing of it holds.
+// Returns a site's log folder, scheduler address and ports for this machine and user. Omits those that do
+// not apply, as on a machine outside the site.
 
 export async function optionsOfPlace(site: Site, now: Date): Promise<JobQueueOptions> {
   return { ...logOptions(site, now), ...(await networkOptions(site)) };

@@ -1,5 +1,5 @@
-// The cluster that a map gets by itself where there is SLURM: registered when this package is
-// imported, asked when somebody computes without a client. How workers are started is not known here.
+// The provider that starts a SLURM cluster for a map without a client. It is registered when this package
+// is imported.
 
 import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -29,26 +29,28 @@ export const slurmProvider: ClusterProvider = {
   async isAvailable(wish: ProvideOptions): Promise<boolean> {
     const { isQuiet = false, partition, batchSystem, walltime, account, jobOptions } = wish;
     if (!isOnPath("sinfo")) return false;
-    // Who has named it gets an error, and not this machine.
+    // If the user named the batch system, stay quiet: the map fails instead of falling back to this
+    // machine.
     const line = lineFor(isQuiet || batchSystem !== undefined);
     const { SLURM_CONF: configuration = "" } = process.env;
-    // For a minute sinfo would wait for the file to come.
+    // sinfo would wait a minute for the missing file to appear.
     if (configuration !== "" && !existsSync(configuration)) {
       sayAway(line, `SLURM_CONF names ${configuration}, which does not exist`);
       return false;
     }
     const argv = ["sinfo", "--noheader", "--format=%P"];
-    // A busy controller takes its time, and this may be a login node, where the map does not belong.
+    // Wait for a busy controller instead of falling back, since this machine may be a login node.
     const late = setTimeout(() => line.say("waiting for SLURM to answer"), shellLimits.isThereMs);
     try {
       await new Commands().run({ argv });
       return true;
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      // It is there, and too busy: if it stays so, the start fails with its words.
+      // SLURM exists but is busy. If it stays busy, the start fails with SLURM's own message.
       if (error.timedOut) return true;
       const [why] = error.message.split("\n");
-      // Whoever describes jobs wants compute nodes, and this machine is probably a login node.
+      // A user who gives job options wants compute nodes, so do not fall back to what is probably a login
+      // node.
       if ((partition ?? walltime ?? account ?? jobOptions) !== undefined && !hasNoSystem(error)) {
         const text: Wording = (spell) =>
           `SLURM does not answer (${why}), so no job can go to ${partition ?? "its queue"}: try again later, or ` +
@@ -64,7 +66,7 @@ export const slurmProvider: ClusterProvider = {
 
   async start({ isQuiet = false, signal, ...wish }: ProvideOptions) {
     const site = siteOf(hostname());
-    // A name in the site's own options counts as the user's.
+    // A job name in the site's options takes precedence over the map's.
     const options = setupFor(site.options?.jobName ? { ...wish, jobName: undefined } : wish);
     const isOpen = wish.partition === "auto" && options.memPerWorker === undefined;
     const memoryEstimate = isOpen ? await wish.estimateMemory?.() : undefined;
@@ -77,7 +79,7 @@ export const slurmProvider: ClusterProvider = {
       demand: { workers: wish.mostWorkers ?? (wish.workers || undefined), calls: wish.calls },
     };
     const line = lineFor(isQuiet);
-    // A map that nobody waits for has time: its jobs stay in the queue.
+    // Without a `setupTimeout`, wait in the queue for as long as it takes.
     const waitsOn = wish.setupTimeout === undefined;
     const cluster = await startWorkers({ setup, site, line, signal, waitsOn });
     if (cluster !== null) return cluster;
@@ -85,7 +87,7 @@ export const slurmProvider: ClusterProvider = {
   },
 };
 
-/** As if the map had called the site's own setup function. */
+/** Converts a map's options to those of a setup function. */
 export function setupFor(wish: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
   const { options, configured } = jobOptionsFor("slurm", wish);
@@ -104,7 +106,7 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
   };
 }
 
-/** The site whose machines are called so; else a plain one. */
+/** Returns the site that matches a host name, or the generic site. */
 export function siteOf(host: string): Site {
   return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? plainSite;
 }
@@ -115,7 +117,7 @@ const sayAway = (line: StatusLine, why = "") =>
 const lineFor = (isQuiet: boolean): StatusLine =>
   new StatusLine("acme", isQuiet ? { write: () => true } : standardError);
 
-/** Without starting anything: most machines have no SLURM, and a map should begin at once there. */
+/** Searches PATH without spawning a process, so that maps start quickly on machines without SLURM. */
 function isOnPath(command: string): boolean {
   const folders = (process.env.PATH ?? "").split(delimiter);
   return folders.some((folder) => isExecutable(join(folder, command)));

@@ -1,8 +1,8 @@
-// Shows how far the start of workers is: one line that changes on a terminal, a line at each change
-// elsewhere. Must not know what is waited for, nor for how long.
+// Shows the progress of starting workers. On a terminal it updates one line, and otherwise it prints a line
+// for each change.
 import { formatClock } from "@acme/runtime/text";
 
-/** Where it is shown; `standardError` fits. */
+/** An output stream, such as `standardError`. */
 interface StatusStream {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
@@ -14,7 +14,7 @@ interface StartStatus {
   readonly wanted: number;
   readonly elapsedMs: number;
   readonly timeoutMs: number;
-  /** What the others are doing, such as `3 pending: Resources`; may be empty. */
+  /** The state of the remaining jobs, such as `3 pending: Resources`. May be empty. */
   readonly others: string;
 }
 
@@ -27,8 +27,8 @@ export class StatusLine {
   readonly #system: string;
 
   /**
-   * @param name - stands before every line
-   * @param system - whose workers they are
+   * @param name - the prefix of every line
+   * @param system - the name of the batch system
    */
   constructor(name: string, stream: StatusStream, system = "SLURM") {
     this.#name = name;
@@ -54,15 +54,15 @@ export class StatusLine {
     this.#stream.write(`${text}\n`);
   }
 
-  /** A line that stays. */
+  /** Prints a permanent line. */
   say(text: string): void {
     this.end();
-    // Somebody else's bar may stand here, which is drawn again below.
+    // Erase any other progress bar on this line. Its owner will redraw it below.
     const start = this.#stream.isTTY ? "\r\u001b[K" : "";
     this.#stream.write(`${start}<${this.#name}> ${text}\n`);
   }
 
-  /** What comes next begins a new line. */
+  /** Finishes the status line, so that later output starts on a new line. */
   end(): void {
     if (this.#isOpen) this.#stream.write("\n");
     this.#isOpen = false;
@@ -76,7 +76,7 @@ export function statusText(status: StartStatus, system = "SLURM"): string {
   return `${system} workers ready: ${ready}/${wanted}  ${times} ${others}`.trimEnd();
 }
 
-/** For narrower terminals; what matters most comes first. */
+/** Returns progressively shorter texts for narrow terminals, each starting with the most important part. */
 function shorterTexts(status: StartStatus, system: string): string[] {
   const { ready, wanted, elapsedMs, timeoutMs, others } = status;
   const times = `${clock(elapsedMs)}/${clock(timeoutMs)}`;
@@ -87,5 +87,5 @@ function shorterTexts(status: StartStatus, system: string): string[] {
   ];
 }
 
-/** Hours have two digits here. */
+/** Formats a duration as a clock time, padding its first field to two digits. */
 const clock = (ms: number): string => formatClock(Math.floor(ms / 1000)).replace(/^\d:/, "0$&");

@@ -1,5 +1,4 @@
-// How many workers go into a job that is given a whole node, and how many such jobs a map asks for.
-// Must not know where the sizes of nodes come from.
+// Computes how many workers fit in a whole-node job, and how many such jobs a map requests.
 import { siteLimits } from "./limits.js";
 import type { SlurmNode } from "./nodes.js";
 
@@ -10,28 +9,28 @@ export interface WorkerSize {
   readonly gpus: number;
 }
 
-/** What a map says of its size. */
+/** The size of a map. */
 export interface Demand {
-  /** The most workers at once; undefined: the user has set no limit. */
+  /** The maximum number of workers. Undefined if the user has set no limit. */
   readonly workers?: number | undefined;
-  /** Undefined: not known yet. */
+  /** The number of calls. Undefined if it is not known yet. */
   readonly calls?: number | undefined;
 }
 
 interface Filling {
-  /** On each node. */
+  /** Workers per node. */
   readonly workers: number;
   readonly nodes: number;
-  /** Of the nodes that hold so many workers, the one with the least memory. */
+  /** The node with the least memory that still fits this many workers. */
   readonly smallest: SlurmNode;
 }
 
 /**
- * The workers on each node do not depend on the number of calls, so that a process that adopts the jobs of a
- * half-finished run expects as many as they have.
+ * Chooses the number of nodes and of workers per node. The latter does not depend on the number of calls,
+ * so a process that adopts the jobs of a half-finished run arrives at the same figure.
  *
- * @param nodes - with the memory that is left for workers
- * @returns undefined if no node holds a worker
+ * @param nodes - their `memoryMib` must be the memory available to workers
+ * @returns undefined if no node fits a worker
  */
 export function fillNodes(
   nodes: readonly SlurmNode[],
@@ -50,7 +49,7 @@ export function fillNodes(
   return { workers, nodes: Math.max(1, Math.min(most, needed)), smallest };
 }
 
-/** By physical cores: two calls on the threads of one core take almost twice as long. */
+/** Counts the workers that fit on a node by physical cores, as two calls on one core take almost twice as long. */
 function fitOn(node: SlurmNode, { cores, memoryMib, gpus }: WorkerSize): number {
   const byCores = cores > node.cpus ? 0 : Math.max(1, node.cores / cores);
   const byGpus = gpus === 0 ? Infinity : node.gpus / gpus;
@@ -58,8 +57,8 @@ function fitOn(node: SlurmNode, { cores, memoryMib, gpus }: WorkerSize): number 
 }
 
 /**
- * All jobs are alike, and one that fills a large node cannot run on a small one. So the size wins with
- * which the partition runs most calls: a few large nodes do not make a map wait for them.
+ * Returns the workers per job with which the partition can run the most calls at once. All jobs are
+ * identical, so sizing them for a few large nodes would leave the small nodes unused.
  */
 function bestFit(fits: readonly number[]): number {
   const descending = fits.toSorted((a, b) => b - a);
@@ -67,7 +66,7 @@ function bestFit(fits: readonly number[]): number {
   return descending[totals.indexOf(Math.max(...totals))] ?? 0;
 }
 
-/** Equal jobs with at most `limit` workers in all; a further node only if it runs more calls. */
+/** Returns the workers per node for at most `limit` in total. Uses an extra node only if that runs more calls. */
 function within(limit: number, fit: number): number {
   const nodes = Math.ceil(limit / fit);
   const each = Math.floor(limit / nodes);

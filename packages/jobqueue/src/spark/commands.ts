@@ -1,5 +1,4 @@
-// The commands `acme spark` and `acme emr`: their flags, and what they do. The package `acme` only adds
-// them to its command line.
+// Defines the commands `acme spark` and `acme emr`, which the `acme` package adds to its command line.
 import { type Command, InvalidArgumentError } from "commander";
 import type { EmrFlags } from "./emr/flags.js";
 import type { SparkPackFlags } from "./pack/archive.js";
@@ -10,7 +9,7 @@ const newestRelease = "emr-7.13.0";
 const print = (text: string): void => void process.stdout.write(text);
 const tell = (text: string): void => void process.stderr.write(text);
 
-/** What each command does. Each imports its own code, which would slow down every other command. */
+/** The commands' actions. Each loads its code on demand, so that other commands are not slowed down. */
 export const sparkActions = {
   async sparkLauncher() {
     const { sparkLauncherPath } = await import("./launch-spark.js");

@@ -1,5 +1,4 @@
-// What can go wrong with Spark and its archives.
-// Errors that every cluster of jobs has are in ../errors.ts.
+// The errors specific to Spark and its archives. General job-queue errors are in ../errors.ts.
 import { AcmeError } from "@acme/protocol";
 
 /** Thrown when the Spark application for the workers cannot be started. */
@@ -15,7 +14,7 @@ export class SparkStartError extends AcmeError {
   }
 }
 
-/** The archive for machines without node could not be made. */
+/** Thrown when `acme spark pack` cannot create its archive. */
 export class PackError extends AcmeError {
   readonly code = "PACK_FAILED";
 }

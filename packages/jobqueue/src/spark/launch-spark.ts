@@ -1,5 +1,5 @@
-// Gets a program its Spark application: that which runs it, if it was handed to spark-submit, or one of its
-// own, whose output goes to a file. Must not know what is done with it.
+// Connects a program to its Spark application. If the program was started through spark-submit, that
+// application is used. Otherwise a new one is launched, with its output going to a file.
 
 import { closeSync, mkdtempSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -15,17 +15,18 @@ import { javaOptions } from "./spark-settings.js";
 
 export interface SparkApplication {
   readonly session: SparkSession;
-  /** It was started for this cluster alone. */
+  /** Whether the application was launched just for this cluster. */
   readonly isOwn: boolean;
   /** The file with Spark's own output, unless the site sends that elsewhere. */
   readonly log: string;
-  /** Ends what belongs to this cluster, and waits until it has ended. */
+  /** Shuts down this cluster's part of the application, and waits until that is done. */
   close(): Promise<void>;
   unref(): void;
 }
 
 /**
- * The path of the file to hand to `spark-submit`, which runs a program of Node's that follows.
+ * Returns the path of the launcher to pass to `spark-submit`. It runs the Node program given as its
+ * argument.
  *
  * @example
  * ```ts
@@ -37,7 +38,7 @@ export function sparkLauncherPath(): string {
   return join(manifest, "../texts/acme_spark.py");
 }
 
-/** Whether this program was handed to `spark-submit`. */
+/** Whether this program was started through `spark-submit`. */
 export const isUnderSpark = (): boolean => (process.env.ACME_SPARK_CONTROL ?? "") !== "";
 
 /** @throws SparkStartError */
@@ -57,14 +58,14 @@ export async function openSpark(options: SparkOptions, log: string): Promise<Spa
 }
 
 async function launchSpark(options: SparkOptions, log: string): Promise<SparkApplication> {
-  // Not before it is needed: it takes longer to load than all the rest of this package.
+  // Load execa on demand, since it takes longer to load than the rest of this package.
   const { execa } = await import("execa");
   const folder = mkdtempSync(join(tmpdir(), "acme-spark-"));
   const control = join(folder, "control");
   const { SPARK_SUBMIT_OPTS = "" } = process.env;
   const output = openSync(log, "a", 0o600);
   const child = execa(submitCommand(options), submitArguments(options, control), {
-    // Ctrl-C is for the program, which decides what becomes of its cluster.
+    // Keep Ctrl-C from reaching Spark, so that the program decides what happens to its cluster.
     detached: true,
     // execa passes on any descriptor, although its types name only the first ten.
     stdio: ["ignore", output as 9, output as 9],
@@ -78,7 +79,7 @@ async function launchSpark(options: SparkOptions, log: string): Promise<SparkApp
   );
   try {
     const session = await firstAnswer(control, ended, log);
-    // Nobody else is to find it, and the connection needs no name.
+    // Remove the socket file, so that no other process can connect. The open connection does not need it.
     cleanUpSync(folder);
     const close = async () => {
       session.close();
@@ -102,10 +103,10 @@ function submitCommand({ sparkHome = process.env.SPARK_HOME ?? "" }: SparkOption
   return sparkHome === "" ? "spark-submit" : join(sparkHome, "bin", "spark-submit");
 }
 
-/** What Java has to know from its start; all the rest is said later, where nobody can read it. */
+/** Settings that the JVM needs at startup. The rest are sent over the socket, where other users cannot see them. */
 const early =
   /^spark\.(driver|jars|yarn|kubernetes|hadoop|files|archives|master|submit|pyspark|kerberos)\b/;
-/** A keytab is given by its path. */
+/** Settings that must stay off the command line. A keytab setting is only a path, so it is allowed. */
 const secret = /secret|password|token|credential|\.key(?!tab$)/i;
 
 export function submitArguments({ master, conf = {} }: SparkOptions, control: string): string[] {
@@ -139,7 +140,7 @@ async function firstAnswer(control: string, ended: Promise<string>, log: string)
   );
 }
 
-/** The line that tells most: an exception or an error, rather than what follows from it. */
+/** Returns the most informative line of Spark's output: the first exception or error, or else the last line. */
 function complaintIn(text: string): string {
   const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s+at /.test(line));
   const found = lines.find((line) => /Exception|Error|error:/.test(line)) ?? lines.at(-1);

@@ -1,13 +1,12 @@
-// Every bound of clusters on Spark and of their archives, by name.
-// What a user may set is an option instead.
+// The fixed timeouts and limits of Spark clusters and their archives.
 
 export const sparkLimits = Object.freeze({
-  /** Between two looks whether the driver of a Spark application listens. */
+  /** Interval between attempts to connect to the Spark driver. */
   lookMs: 100,
-  /** For a Spark application to end by itself. */
+  /** How long a Spark application has to exit before it is killed. */
   stopMs: 8_000,
-  /** Of a program's own modules in an archive: more are those of something else. */
+  /** Maximum number of a program's own modules in an archive. More suggests that the folder is the wrong one. */
   programModules: 10_000,
-  /** A larger one is data. */
+  /** Larger files are treated as data and left out of the archive. */
   programModuleBytes: 16 * 2 ** 20,
 });

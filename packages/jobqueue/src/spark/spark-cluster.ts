@@ -1,5 +1,4 @@
-// The cluster on Spark that users hold in their hands. Must not know how an application is started, nor
-// what is special about Spark's tasks.
+// Defines `SparkCluster`, the public class for clusters on Spark.
 import { warnInTask } from "@acme/cluster";
 import { DetachError } from "../errors.js";
 import { JobQueueCluster } from "../job-queue-cluster.js";
@@ -31,7 +30,7 @@ export class SparkCluster extends JobQueueCluster {
     this.applicationId = parts.applicationId;
   }
 
-  /** @internal The application keeps its executors, whether workers run in them or not. */
+  /** @internal Maps do not release idle jobs here, since the application keeps its executors anyway. */
   override readonly batchJobs = undefined;
 
   /**
@@ -43,7 +42,7 @@ export class SparkCluster extends JobQueueCluster {
     checkSparkOptions(options);
     checkClusterOptions(options);
     warnInTask("a cluster on Spark");
-    // Not before they are needed: programs import this package for other reasons too.
+    // Load this on demand, since most programs that import this package do not use Spark.
     const { startSparkParts } = await import("./start-spark.js");
     const parts = await startSparkParts(options);
     const cluster = new SparkCluster(parts);
@@ -77,7 +76,7 @@ export class SparkCluster extends JobQueueCluster {
     }
   }
 
-  /** Whoever closes the cluster waits for its end, also after `unref()`. */
+  /** Closes the application, keeping the process alive until it has ended, even after `unref()`. */
   async #endApplication(): Promise<void> {
     const awake = setInterval(() => {}, shellLimits.awakeMs);
     try {

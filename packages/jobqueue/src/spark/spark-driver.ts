@@ -1,6 +1,5 @@
-// Spark: a job is a task of an application that holds one worker. The commands are carried out by the
-// application's own driver (texts/acme_spark.py), which answers in lines of JSON.
-// Must not know how it is reached.
+// The batch driver for Spark, where a job is a Spark task that hosts one worker. Its commands are executed
+// by the application's Spark driver (texts/acme_spark.py), which answers in JSON lines.
 
 import { commandText } from "@acme/runtime";
 import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";
@@ -8,25 +7,25 @@ import { unreported } from "../drivers/driver.js";
 import { scriptText } from "../drivers/script-text.js";
 import { BatchOutputError } from "../errors.js";
 
-/** What the Spark driver says of one task; all but the first two belong to one that is over. */
+/** The Spark driver's report on one task. The optional fields describe how it ended. */
 interface TaskReport {
   readonly id: string;
   readonly state: "pending" | "running" | "ended";
   readonly host?: string;
-  /** How the worker ended; above 128 by a signal. */
+  /** The worker's exit code. A value above 128 means that it was killed by a signal. */
   readonly code?: number;
-  /** The machine cannot run workers. */
+  /** What the machine lacks, if it cannot run workers. */
   readonly missing?: string;
-  /** Spark's own words for the end of the task. */
+  /** Spark's error message for the task. */
   readonly error?: string;
 }
 
-/** Where things are on the machine of a worker, as `acme_spark.py` says in its environment. */
+/** Paths on a worker's machine, in terms of the environment variables that `acme_spark.py` sets. */
 export const sparkPlace = {
   nodePath: "$ACME_SPARK_NODE",
   entry: "$ACME_SPARK_ENTRY",
   clusterFolder: "$ACME_SPARK_FOLDER/cluster",
-  /** Goes with the worker. */
+  /** This folder is removed when the worker exits. */
   localDirectory: "$ACME_SPARK_FOLDER",
 } as const;
 
@@ -63,13 +62,13 @@ function statusOf(line: string): JobStatus {
   const report = JSON.parse(line) as TaskReport;
   const { id, state, host = "" } = report;
   const known = { ...unreported, ref: { jobId: id, index: null }, nodes: host };
-  // It cannot run anywhere: the machines of one application are alike.
+  // Treat the job as unable to run anywhere, since all machines of an application are alike.
   if (report.missing !== undefined) {
     const reason = whatToDo(host, report.missing);
     return { ...known, state: "held", word: "HELD", reason, isHopeless: true };
   }
   if (state !== "ended") {
-    // It is all that Spark tells; why there is none may be in its log.
+    // Spark reports no more than this. Its log may show why no executor is available.
     const reason = state === "pending" ? "no executor of this size is free" : "";
     return { ...known, state, word: state.toUpperCase(), reason };
   }
@@ -88,7 +87,7 @@ const whatToDo = (host: string, missing: string): string =>
   `on ${host} ${missing}. Install it there and name it by the option nodePath, or let Spark bring it: ` +
   `${commandText("acme")} spark pack acme-node.tar.gz, and the option archive: "acme-node.tar.gz"`;
 
-/** From Spark's message, whose first lines say what happened to the task and the last ones where. */
+/** Extracts the outcome and cause from Spark's error message, dropping the stack trace. */
 function endOfTask(error: string): { outcome: BatchOutcome; reason: string } {
   const [, last = error] =
     /most recent failure: (?:Lost task \S+ in stage \S+ \(TID \d+\) )?(.*)/s.exec(error) ?? [];
@@ -99,7 +98,7 @@ function endOfTask(error: string): { outcome: BatchOutcome; reason: string } {
   return { outcome: outcomeOf(error), reason };
 }
 
-/** What a traceback ends with, which says more than the lines of Spark's own that it begins with. */
+/** Returns the exception at the end of a Python traceback, which says more than Spark's frames above it. */
 function pythonError(text: string): string | undefined {
   const traces = text.matchAll(
     /^.*Traceback \(most recent call last\):\n(?:\s.*\n)+(\S(?:.*\n\S)*.*)/gm,
@@ -110,6 +109,6 @@ function pythonError(text: string): string | undefined {
 function outcomeOf(error: string): BatchOutcome {
   if (/cancelled/i.test(error)) return "cancelled";
   if (/exceeding (physical|virtual) memory/i.test(error)) return "out-of-memory";
-  // The executor, its machine or the way there: not the worker's fault.
+  // Losing the executor, its machine or the network is not the worker's fault.
   return /ExecutorLostFailure|SparkContext was shut down/.test(error) ? "node-failed" : "failed";
 }

@@ -1,11 +1,10 @@
-// The options of a cluster on Spark: those of any cluster of jobs that mean something there, and Spark's.
-// Must not know how they are used.
+// The options of `SparkCluster`: the job-queue options that apply to Spark, and Spark's own.
 import { unknownOption } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
 import { wrong } from "../options/settings.js";
 
-/** What clusters on Spark share with those of batch systems. */
+/** The job-queue options that also apply to Spark. */
 const shared = {
   cores: true,
   memory: true,
@@ -69,7 +68,7 @@ export function checkSparkOptions(options: SparkOptions): void {
   }
 }
 
-/** Those that every cluster of jobs has. */
+/** Extracts the general job-queue options. */
 export function jobQueueOptionsOf(options: SparkOptions): JobQueueOptions {
   const entries = Object.entries(options).filter(
     ([name, value]) => name in shared && value !== undefined,

@@ -1,5 +1,5 @@
-// The cluster that a map gets by itself in a program that was handed to `spark-submit`: registered when this
-// package is imported. How workers are started is not known here.
+// The provider that starts a Spark cluster for a map in a program launched by `spark-submit`. It is
+// registered when this package is imported.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
 import { awaitFirstWorker, jobOptionsFor } from "../sites/map-jobs.js";

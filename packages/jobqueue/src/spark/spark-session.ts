@@ -1,5 +1,5 @@
-// The connection to the driver of a Spark application (texts/acme_spark.py), which carries out what is asked for
-// in lines of JSON. Either end's end is the other's. Must not know what the commands mean.
+// The connection to a Spark driver (texts/acme_spark.py), which executes commands sent as JSON lines. When
+// either side disconnects, the cluster ends.
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { createInterface } from "node:readline";
@@ -9,7 +9,7 @@ import type { CommandRunner } from "../shell/commands.js";
 import type { SparkSettings } from "./spark-settings.js";
 
 interface Hello {
-  /** Settings that spark-submit and the site's files have made, but for secrets; also YARN's limits. */
+  /** The settings from spark-submit and the site's files, without secrets, plus YARN's limits. */
   readonly given: SparkSettings;
 }
 
@@ -28,17 +28,17 @@ interface Asker {
 export class SparkSession implements CommandRunner {
   readonly #socket: Socket;
   readonly #askers = new Map<number, Asker>();
-  /** What the driver says first; rejected if it ends before that. */
+  /** The driver's first message. Rejects if the connection closes before it arrives. */
   readonly hello: Promise<Hello>;
   #greet: (hello: Hello) => void = () => {};
   #requests = 0;
   #isOver = false;
-  /** Resolves with the connection's end, whoever ended it. */
+  /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
 
   private constructor(socket: Socket) {
     this.#socket = socket;
-    // Its end follows.
+    // A close event follows every error.
     socket.on("error", () => {});
     this.ended = new Promise<void>((resolve) => socket.once("close", resolve)).then(() => {
       this.#end();
@@ -53,7 +53,7 @@ export class SparkSession implements CommandRunner {
     lines.on("error", () => {});
   }
 
-  /** @throws the system's error if nobody listens there */
+  /** @throws the system's error if nothing is listening at `path` */
   static async connect(path: string): Promise<SparkSession> {
     const socket = connect(path);
     await once(socket, "connect");
@@ -70,7 +70,7 @@ export class SparkSession implements CommandRunner {
     });
   }
 
-  /** The driver cancels what there is, and resolves `ended`. */
+  /** Closes the connection, which makes the driver cancel all tasks. `ended` resolves afterwards. */
   close(): void {
     this.#socket.end();
   }
@@ -101,7 +101,7 @@ export class SparkSession implements CommandRunner {
   }
 }
 
-/** Tasks end with their driver, so that nobody has to be asked any more. */
+/** Answers a command locally after the driver has exited, since all its tasks have ended with it. */
 function afterTheEnd([what = "", ...ids]: readonly string[]): string {
   if (what === "cancel") return "";
   if (what !== "poll") throw failure([what], "its driver has ended");

@@ -1,33 +1,32 @@
-// Spark's settings for an application whose tasks are our workers: each task has an executor of its own,
-// and there are as many executors as workers are wanted.
-// Must not know how they get to Spark.
+// Computes the Spark settings for an application whose tasks are our workers. Each task gets its own
+// executor, and the number of executors follows the number of workers.
 import { parseBytes } from "@acme/config";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { SparkOptions } from "./spark-options.js";
 
-/** By Spark's names. */
+/** Spark properties by name. */
 export type SparkSettings = Readonly<Record<string, string>>;
 
 const MiB = 1024 ** 2;
-/** For the executor's own Java, which has nothing to do; Spark accepts no less than 450. */
+/** Heap size of the executor's JVM, which is mostly idle. Spark requires at least 450 MiB. */
 const javaMib = 512;
-/** On top of it where a container is ended that takes more: Python, and Java outside of its heap. */
+/** Extra memory for Python and the JVM's off-heap use, where containers are killed for exceeding their size. */
 const besideMib = 512;
-/** Of an executor that nobody has said anything about. */
+/** Spark's default memory for an executor. */
 const sparkDefault = "1g";
 
 /**
- * Java has little to do here, and starts in half the time without its second compiler. No word of its
- * memory: sites have options of their own for that, and Java refuses some together.
+ * Disables the JVM's optimizing compiler, which halves its startup time; it has little to do here anyway.
+ * Memory options are left out, because the JVM rejects some combinations with those that sites set.
  */
 export const javaOptions = "-XX:TieredStopAtLevel=1";
 
-/** They count the memory of an executor's other processes by a setting of its own. */
+/** Whether executors run in containers, whose non-JVM memory is set separately by `memoryOverhead`. */
 const hasContainers = (master: string): boolean => /^(yarn|k8s:)/.test(master);
 
 /**
- * What the program says counts more than `given`, which is what `spark-submit` and the site's files say;
- * that counts more than what usually fits.
+ * Returns the settings to apply. The program's options take precedence over `given`, which comes from
+ * `spark-submit` and the site's files, and that takes precedence over our defaults.
  */
 export function sparkSettings(
   job: ResolvedJob,
@@ -41,22 +40,22 @@ export function sparkSettings(
   return {
     ...Object.fromEntries(usual),
     ...(options.master === undefined ? {} : { "spark.master": options.master }),
-    // To begin with, or for good where they do not follow what is wanted.
+    // This is the initial number with dynamic allocation, and otherwise the fixed number.
     ...(executors === 0 ? {} : { "spark.executor.instances": String(executors) }),
     "spark.executor.cores": String(job.cores),
     "spark.task.cpus": String(job.cores),
     ...(typeof options.memory === "undefined" ? {} : memorySettings(job, master)),
     ...(master.startsWith("yarn") ? virtualMemorySettings(job, options, given) : {}),
     ...(job.gpus === 0 ? {} : gpuSettings(job.gpus)),
-    // A lost worker is replaced by who knows whether it is still wanted.
+    // Spark must not retry tasks, since only our core knows whether a lost worker is still needed.
     "spark.task.maxFailures": "1",
-    // Spark refuses a single attempt where failing executors are excluded; version 4 has three switches.
+    // Spark rejects `maxFailures` 1 if failing executors are excluded. Spark 4 has three switches for that.
     "spark.excludeOnFailure.enabled": "false",
     "spark.excludeOnFailure.application.enabled": "false",
     "spark.excludeOnFailure.taskAndStage.enabled": "false",
-    // There is to be no second copy of a task that takes longer than others.
+    // Speculation would start a duplicate of a long-running worker.
     "spark.speculation": "false",
-    // Nothing is shuffled, and a site's service for it may know no encryption.
+    // We shuffle nothing, and a site's shuffle service may not support encryption.
     "spark.shuffle.service.enabled": "false",
     ...Object.fromEntries(asked),
   };
@@ -69,7 +68,8 @@ function usualSettings(master: string): SparkSettings {
     "spark.dynamicAllocation.executorIdleTimeout": "15s",
     "spark.executor.extraJavaOptions": javaOptions,
     "spark.ui.showConsoleProgress": "false",
-    // A worker's certificate travels with its task. Elsewhere the site has to choose a secret first.
+    // Encrypt traffic, since tasks carry the workers' credentials. Other masters need a secret from the
+    // site.
     ...(hasContainers(master)
       ? { "spark.authenticate": "true", "spark.network.crypto.enabled": "true" }
       : {}),
@@ -88,7 +88,7 @@ function memorySettings({ memoryBytes }: ResolvedJob, master: string): SparkSett
 
 /** Address space that processes reserve beside their data, whether they use it or not. */
 const reservedMib = { java: 2_300, python: 600, nannyAndWorker: 2_000, thread: 600 };
-/** Spark's least overhead, and its share of the heap beyond that. */
+/** Returns Spark's default overhead: 10% of the heap, and at least 384 MiB. */
 const usualOverheadMib = (heapMib: number): number => Math.max(384, Math.floor(heapMib / 10));
 
 /**
@@ -121,7 +121,7 @@ function virtualMemorySettings(job: ResolvedJob, options: SparkOptions, given: S
   };
 }
 
-/** Spark's letters count in powers of two; a number alone is MiB. */
+/** Parses a Spark memory size. Its units are binary, and a bare number means MiB. */
 function mibOf(memory: string): number {
   const [, number = "1024", unit = "m"] = /^(\d+)\s*([kmgtp]?)b?$/i.exec(memory.trim()) ?? [];
   return parseBytes(`${number} ${(unit || "m").toUpperCase()}iB`) / MiB;
@@ -132,11 +132,11 @@ const gpuSettings = (gpus: number): SparkSettings => ({
   "spark.task.resource.gpu.amount": String(gpus),
 });
 
-/** As many as executors were asked for, unless the program says it. */
+/** Returns the initial number of workers, which defaults to the configured number of executors. */
 export const nWorkers = (options: SparkOptions, given: SparkSettings): number =>
   options.nWorkers ?? Number(given["spark.executor.instances"] ?? 0);
 
-/** What a worker may have of an executor whose size the program leaves to others. */
+/** Derives a worker's default size from the configured executor size. */
 export function sizeFrom(given: SparkSettings) {
   const { "spark.executor.memory": memory = sparkDefault } = given;
   const bytes = mibOf(memory) * MiB;

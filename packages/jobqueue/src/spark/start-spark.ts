@@ -1,5 +1,5 @@
-// Brings up what a cluster on Spark is made of: the application, a directory with credentials, a
-// scheduler that executors can reach, the script of the workers. Submits no workers.
+// Creates the parts of a Spark cluster: the application, the cluster directory, a scheduler that executors
+// can reach, and the workers' script. The workers are submitted later.
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -27,7 +27,7 @@ import { nWorkers, sizeFrom, sparkSettings } from "./spark-settings.js";
 export interface SparkParts extends ClusterParts {
   readonly application: SparkApplication;
   readonly applicationId: string;
-  /** Workers to begin with. */
+  /** The initial number of workers. */
   readonly nWorkers: number;
 }
 
@@ -86,9 +86,9 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
   }
 }
 
-/** What the Spark driver is told once; see `open` in texts/acme_spark.py. */
+/** The argument of the Spark driver's `open` command; see texts/acme_spark.py. */
 interface OpenOrder extends ReturnType<typeof workerPlace> {
-  /** Where Spark's own output is to go; null: it goes there already. */
+  /** The file to which Spark's output should be redirected. Null if it already is. */
   readonly log: string | null;
   readonly settings: Readonly<Record<string, string>>;
   readonly archive: string | null;
@@ -96,7 +96,7 @@ interface OpenOrder extends ReturnType<typeof workerPlace> {
   readonly isNodeGiven: boolean;
 }
 
-/** @returns Spark's name for the application */
+/** Opens the Spark context, and returns the application id. */
 async function openContext({ session, log }: SparkApplication, order: OpenOrder): Promise<string> {
   try {
     return await session.run({ argv: ["open"], stdin: JSON.stringify(order) });
@@ -106,7 +106,7 @@ async function openContext({ session, log }: SparkApplication, order: OpenOrder)
   }
 }
 
-/** Prints where the file is that runs workers, in a folder with the packages of a program. */
+/** An expression that resolves the worker's entry script, when evaluated in a folder with a program's packages. */
 const findEntry = `["@acme/acme", "@acme/jobqueue"].reduce((from, name) => {
   try {
     return require("module").createRequire(from.resolve(name + "/package.json"));
@@ -115,7 +115,7 @@ const findEntry = `["@acme/acme", "@acme/jobqueue"].reduce((from, name) => {
   }
 }, require("module").createRequire(process.cwd() + "/")).resolve("@acme/worker/cli")`;
 
-/** What a worker's machine needs of this one, which may share no files with it. */
+/** Returns the paths and credential files to send to workers, which may share no file system with this machine. */
 function workerPlace({ nodePath: node }: ResolvedJob, { files }: OwnDirectory) {
   const entries = Object.values(files).map((path) => {
     return [`cluster/${basename(path)}`, readFileSync(path, "utf8")];
@@ -142,7 +142,7 @@ async function endOf({ session, log }: SparkApplication) {
   return { who: "the Spark driver", reason: `its output is in ${log}` };
 }
 
-/** Tasks end with their driver, and that with its connection to this process. */
+/** Spark needs no watchdog process: the driver cancels its tasks when its connection to this process closes. */
 const watchOf = ({ session }: SparkApplication): JobWatch => ({
   submitting() {},
   submitted() {},

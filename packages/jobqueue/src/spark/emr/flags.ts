@@ -1,5 +1,5 @@
-// What `acme emr render` is told, and what of it AWS would refuse, so that nobody learns it from a cluster
-// that does not start. Must not know what is made of it.
+// The flags of `acme emr render`. They are validated against AWS's rules here, so that mistakes show before
+// a cluster fails to start.
 import { ArgumentError } from "@acme/protocol";
 
 export interface EmrFlags {
@@ -17,7 +17,7 @@ export interface EmrFlags {
   output?: string;
 }
 
-/** Rules of S3 for names of buckets. */
+/** S3's rules for bucket names. */
 const bucketRules: readonly (readonly [RegExp, string])[] = [
   [/^.{3,63}$/, "has 3 to 63 characters"],
   [/^[a-z0-9.-]+$/, "has only lowercase letters, digits, dots and hyphens"],
@@ -31,7 +31,7 @@ const bucketRules: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-/** Names of objects have at most 1,024 bytes, of which ours need some. */
+/** S3 keys are limited to 1,024 bytes, and our own file names need part of that. */
 const prefixBytes = 900;
 
 /** @throws ArgumentError */
@@ -69,10 +69,10 @@ export function checkEmrFlags(flags: EmrFlags): void {
 }
 
 const instanceType = /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/;
-/** What would not even be shown. */
+/** Matches control characters, which would be invisible. */
 const isControl = /\p{Cc}/u;
 
-/** Families with Graviton have a g behind their generation. */
+/** Graviton instance families have a "g" after their generation number, as in `m7g`. */
 const isArm = (type: string): boolean => /^[a-z]+\d+[a-z]*g[a-z]*\./.test(type);
 
 function refuse(name: string, given: string, wanted: string): never {

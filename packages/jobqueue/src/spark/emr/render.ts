@@ -1,5 +1,5 @@
-// `acme emr render`: prints the scripts that run a program on Amazon EMR, or writes them into a folder.
-// Starts nothing there, and needs no account.
+// Implements `acme emr render`, which prints or writes the scripts that run a program on Amazon EMR. It
+// does not contact AWS, so it needs no account.
 
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
@@ -9,8 +9,8 @@ import { checkEmrFlags, type EmrFlags } from "./flags.js";
 import { emrScripts } from "./scripts.js";
 
 /**
- * @param print - gets the scripts where no folder is named
- * @param tell - gets what people should know
+ * @param print - receives the scripts if no output folder is given
+ * @param tell - receives messages for the user
  * @throws ArgumentError
  */
 export function emrRender(

@@ -1,27 +1,27 @@
-// The scripts that run a program on a cluster of Amazon EMR: one for its machines, the others for the user.
-// Pure text: what users write is a word of a shell, or a string of JSON within one, and nothing else.
+// Generates the scripts that run a program on Amazon EMR: a bootstrap script for the nodes, and four for
+// the user. User input appears only as a quoted shell word, or as a JSON string inside one.
 import { shellQuote } from "@acme/runtime/text";
 import type { EmrFlags } from "./flags.js";
 
-/** The paths are complete. */
+/** The inputs of the scripts. `folder` and `archive` are absolute paths. */
 export interface EmrPlan extends Omit<EmrFlags, "output" | "program"> {
-  /** With all that the program reads. */
+  /** The folder with the program and all files that it reads. */
   readonly folder: string;
-  /** In the folder. */
+  /** The program's file name within `folder`. */
   readonly program: string;
-  /** Where these scripts are, if that is in the folder. */
+  /** The path of these scripts relative to `folder`, or null if they are outside it. */
   readonly scripts: string | null;
 }
 
-/** A cluster that does nothing ends after this time. */
+/** An idle cluster is terminated after this time. */
 const idleSeconds = 15 * 60;
 
-/** On every machine of the cluster. */
+/** The installation folder on every node. */
 const place = "/opt/acme";
 const fetchProgram = `${place}/fetch-program`;
 const launcher = `${place}/node_modules/@acme/jobqueue/texts/acme_spark.py`;
 
-/** By the names of their files. */
+/** Returns the scripts, keyed by file name. */
 export function emrScripts(plan: EmrPlan): ReadonlyMap<string, string> {
   return new Map([
     ["bootstrap.sh", bootstrapScript(plan)],
@@ -38,22 +38,22 @@ const head = (...comment: readonly string[]): string[] => [
   "set -euo pipefail",
 ];
 
-/** In the folder of the scripts, which remembers the cluster. */
+/** Lines that change to the scripts' folder, where the cluster id is stored. */
 const here = ['cd "$(dirname "$0")"', "# Turn off the pager of the AWS CLI.", "export AWS_PAGER="];
 
 const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 
-/** An address in the user's part of the bucket. */
+/** Returns an S3 URL under the user's prefix. */
 const at = ({ bucket, prefix }: EmrPlan, name: string) => `s3://${bucket}/${prefix}/${name}`;
 
-/** The cluster that `start.sh` has started. */
+/** A shell expression for the id of the cluster that `start.sh` started. */
 const clusterId = '"$cluster"';
 const findCluster = [
   '[ -s cluster-id ] || { echo "There is no cluster: ./start.sh starts one" >&2; exit 1; }',
   "cluster=$(cat cluster-id)",
 ];
 
-/** A call of AWS's command, in which all words but {@link clusterId} are what they are. */
+/** Builds an AWS CLI command, quoting all words except {@link clusterId}. */
 function aws({ region }: EmrPlan, ...words: readonly string[]): string {
   const all = region === undefined ? words : [...words, "--region", region];
   return ["aws", ...all.map((word) => (word === clusterId ? word : shellQuote(word)))].join(" ");
@@ -135,8 +135,9 @@ function createCluster(plan: EmrPlan): string {
 
 function runScript(plan: EmrPlan): string {
   const { folder, scripts } = plan;
-  // Packages are in the archive, results come the other way, and hidden files may hold secrets. All is
-  // looked at, also what is left out: links between packages would be followed without end.
+  // Exclude packages (they are in the archive), results (they are only downloaded) and hidden files (they
+  // may hold secrets). The CLI walks excluded folders too, so it must not follow the cyclic links between
+  // packages.
   const left = ["*node_modules/*", "results/*", ".*", "*/.*", "*.tar.gz", "*.tgz"];
   if (scripts !== null) left.push(`${scripts.replaceAll(/[[*?]/g, "[$&]")}/*`);
   const excludes = left.flatMap((pattern) => ["--exclude", pattern]);
@@ -153,7 +154,7 @@ function runScript(plan: EmrPlan): string {
   );
 }
 
-/** All run on the first machine, without a shell. */
+/** Returns the EMR steps, which all run on the master node without a shell. */
 function steps(plan: EmrPlan) {
   const step = (Name: string, ActionOnFailure: string, ...Args: readonly string[]) => ({
     Type: "CUSTOM_JAR",
@@ -170,9 +171,9 @@ function steps(plan: EmrPlan) {
   const region = plan.region === undefined ? [] : ["--region", plan.region];
   const copy = ["aws", "s3", "sync", `${place}/program/results`, at(plan, "results"), ...region];
   return [
-    // Workers delete nothing: several of them may be fetching into one folder.
+    // Only this step uses `--delete`. Workers must not, since several may fetch into one folder at once.
     step("fetch the program", "CANCEL_AND_WAIT", fetchProgram, "--delete", "--exclude=results/*"),
-    // What a program that failed has left is kept too.
+    // CONTINUE lets the next step save the results even if the program fails.
     step(
       "run the program",
       "CONTINUE",

@@ -1,5 +1,5 @@
-// `acme spark pack`: one archive with node and all that a program has installed, for machines of Spark
-// that have neither. What goes in is chosen elsewhere.
+// Implements `acme spark pack`, which writes an archive with Node, a program and its packages, for Spark
+// nodes that do not have them.
 
 import {
   createReadStream,
@@ -44,7 +44,7 @@ export async function sparkPack(
 }
 
 function checkTarget(archive: string): void {
-  // Spark tells by the name how to unpack it.
+  // Spark determines the archive format from the file name.
   if (!/\.(tar\.gz|tgz)$/.test(archive)) {
     throw new PackError(`${archive} would not be unpacked by Spark: call it acme-node.tar.gz`);
   }
@@ -67,10 +67,10 @@ function findModules(folder: string): string {
   );
 }
 
-/** Where workers and the file for spark-submit are depends on who has installed them, but not there. */
+/** Locates the worker and launcher packages. Their paths vary by package manager, but are fixed in the archive. */
 function packagesOfAcme(modules: string): Map<string, string> {
   const outer = join(modules, "@acme/acme");
-  // An installation from the repository's address has all packages inside of one.
+  // An installation from the Git URL nests all packages inside one.
   const inner = join(outer, "dist/node_modules/@acme/acme");
   let manifest = join(existsSync(inner) ? inner : outer, "package.json");
   const found = new Map<string, string>();
@@ -82,7 +82,7 @@ function packagesOfAcme(modules: string): Map<string, string> {
 }
 
 async function write(archive: string, entries: readonly PackedEntry[]): Promise<void> {
-  // Nobody finds half an archive under its name.
+  // Write to a temporary name, so that a partial archive is never mistaken for a complete one.
   const part = `${archive}.part`;
   const files = pack();
   const gzip = createGzip({ level: constants.Z_DEFAULT_COMPRESSION });
@@ -112,12 +112,12 @@ async function addAll(files: Pack, entries: readonly PackedEntry[]): Promise<voi
   files.finalize();
 }
 
-/** Larger ones are read piece by piece. */
+/** Files larger than this are streamed. */
 const wholeBytes = 2 ** 20;
 
 async function addFile(files: Pack, name: string, file: string): Promise<void> {
   const { size, mode, mtime } = statSync(file);
-  // Who unpacks it and who uses it may be two users.
+  // Make files world-readable: Spark may unpack the archive as one user and run it as another.
   const header = { name, size, mtime, mode: (mode & 0o755) | 0o444 };
   if (size > wholeBytes) await pipeline(createReadStream(file), files.entry(header));
   else

@@ -1,6 +1,5 @@
-// What a program has installed, and its own modules, as the files of an archive: every link of a package
-// manager leads to its target there too, also where that lies elsewhere on this machine. Must not know how it is
-// written.
+// Lists a program's installed packages and its own modules as archive entries. Symlinks created by package
+// managers keep working in the archive, even if their targets are outside `node_modules`.
 
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, posix, relative, sep } from "node:path";
@@ -14,12 +13,12 @@ export type PackedEntry =
 
 const modules = "node_modules";
 const between = `${sep}${modules}${sep}`;
-/** What comes from outside of the program's own folder of packages. */
+/** The archive folder for link targets outside the program's `node_modules`. */
 const elsewhere = `${modules}/.elsewhere`;
 
 /**
- * Only people, compilers, debuggers and tools read these. By file, since packages do have modules in
- * folders called `doc` or `test`.
+ * Files that are not needed at run time. Folders such as `doc` or `test` are not excluded by name, because
+ * some packages keep real modules in them.
  */
 const leftOut = new RegExp(
   `^(?:${[
@@ -30,18 +29,18 @@ const leftOut = new RegExp(
   "i",
 );
 
-/** Modules as node knows them; data stays where it is. */
+/** Extensions that Node can import. Data files are not packed. */
 const isModule = /\.(?:[cm]?[jt]s|[jt]sx|json|wasm)$/;
 
 /**
- * The program's own modules, under the paths that they have here, by which workers look for them.
+ * Lists the program's own modules under their absolute paths, which is how workers look them up.
  *
- * @throws PackError if the folder is no program's
+ * @throws PackError if there are too many, which suggests the wrong folder
  */
 export function programModules(folder: string): PackedEntry[] {
   const found: PackedEntry[] = [];
   const folders = [folder];
-  // Folders join while it is read.
+  // Subfolders are appended during the iteration.
   for (const each of folders) {
     for (const entry of readdirSync(each, { withFileTypes: true })) {
       if (entry.name === modules || entry.name.startsWith(".") || leftOut.test(entry.name))
@@ -63,7 +62,7 @@ export function programModules(folder: string): PackedEntry[] {
 
 const isSmall = (file: string): boolean => statSync(file).size <= sparkLimits.programModuleBytes;
 
-/** The nearest `node_modules` from a folder upwards that has a package; null: there is none. */
+/** Searches upwards from a folder for a `node_modules` that contains a package. Returns null if there is none. */
 export function modulesWith(name: string, folder: string): string | null {
   const found = join(folder, modules);
   if (existsSync(join(found, name))) return found;
@@ -72,8 +71,10 @@ export function modulesWith(name: string, folder: string): string | null {
 }
 
 /**
- * @param folder - called `node_modules`, which it is in the archive as well
- * @param visible - packages that are to be found at its top, wherever they are on this machine: names and folders
+ * Yields the archive entries for a `node_modules` folder and the targets of its links.
+ *
+ * @param visible - the names and folders of packages to link at the top level of the archive's
+ *   `node_modules`
  */
 export function* packedModules(
   folder: string,
@@ -85,7 +86,7 @@ export function* packedModules(
     const path = `${modules}/${name}`;
     yield { path, linkTo: posix.relative(posix.dirname(path), places.of(target)) };
   }
-  // Links add to it while it is read.
+  // Following links adds more roots during the iteration.
   for (const [root, place] of places.roots) yield* entriesOf(root, place, places);
 }
 
@@ -107,17 +108,17 @@ function* entriesOf(folder: string, place: string, places: Places): Generator<Pa
   }
 }
 
-/** Where the folders of this machine are in the archive. */
+/** Maps local folders to their paths in the archive. */
 class Places {
   readonly roots: Map<string, string>;
-  /** What holds roots from elsewhere; roots that are side by side are so in the archive. */
+  /** The parent folders of external roots, so that siblings remain siblings in the archive. */
   private readonly parents: string[] = [];
 
   constructor(folder: string) {
     this.roots = new Map([[folder, modules]]);
   }
 
-  /** Of a file or folder; what holds it becomes part of the archive if it is not. */
+  /** Returns the archive path of a file or folder, adding its root folder to the archive if necessary. */
   of(target: string): string {
     const roots = [...this.roots].filter(([root]) => `${target}${sep}`.startsWith(`${root}${sep}`));
     const nearest = roots.sort(([one], [other]) => other.length - one.length)[0];
@@ -134,8 +135,8 @@ class Places {
 }
 
 /**
- * Packages find each other by the `node_modules` that holds them, so all of that comes along. One that is
- * developed elsewhere stands alone.
+ * Returns the folder to pack for a link target. That is its whole enclosing `node_modules`, through which
+ * packages find each other, or just the package if it is a development checkout.
  */
 function rootOf(target: string): string {
   const at = target.lastIndexOf(between);

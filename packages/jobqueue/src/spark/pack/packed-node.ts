@@ -1,5 +1,5 @@
-// Chooses the node that goes into an archive for machines without one, and says where it runs. It asks
-// the program itself, or reads its header if it is for other machines. Must not know of the archive.
+// Chooses the Node binary for an archive, and describes the machines on which it can run. It finds that out
+// by running the binary, or by reading its ELF header if it is for another architecture.
 
 import { closeSync, mkdtempSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,18 +12,18 @@ export interface PackedNode {
   readonly file: string;
   /** Such as `node 22.12.0 for x64 machines with glibc 2.28 or newer`. */
   readonly description: string;
-  /** What a machine needs beyond that; null: nothing. */
+  /** Any further requirements on the machine, or null if there are none. */
   readonly warning: string | null;
-  /** Whether native packages of this machine fit. */
+  /** Whether native addons built on this machine work with this binary. */
   readonly isLikeOurs: boolean;
 }
 
-/** What a node says of itself. */
+/** The properties that a Node binary reports about itself. */
 export interface NodeFacts {
   readonly version: string;
   readonly platform: string;
   readonly arch: string;
-  /** That it was built with; undefined: another C library. */
+  /** The glibc version that it was built with. Undefined if it uses another C library. */
   readonly glibc?: string;
   readonly libraries: readonly string[];
 }
@@ -38,8 +38,9 @@ const { version, platform, arch } = process;
 console.log(JSON.stringify({ version, platform, arch, glibc: header.glibcVersionCompiler, libraries }));`;
 
 /**
- * @param wanted - a path of node or of an archive with it, or a version; undefined: that of this process
- * @param use - gets it while it is there
+ * Obtains a Node binary and passes it to `use`. A temporary copy is removed afterwards.
+ *
+ * @param wanted - the path of a binary or archive, or a version; default: this process's binary
  * @throws PackError
  */
 export async function withNode<T>(
@@ -72,7 +73,7 @@ async function findNode(wanted: string, folder: string): Promise<string> {
   throw new PackError(`--node ${wanted}: it is neither a file nor a version. ${otherNode}`);
 }
 
-/** The packages of which npm's package `node` consists. */
+/** Downloads Node from the platform-specific packages behind npm's `node` package. */
 async function downloadNode(version: string, folder: string): Promise<string> {
   const name = `node-linux-${process.arch}@${version}`;
   try {
@@ -97,7 +98,7 @@ async function unpackNode(archive: string, folder: string): Promise<string> {
   }
 }
 
-/** What a program that failed says first, after the name that npm has for it. */
+/** Returns the first line of a failed command's error output, skipping npm's error code. */
 function complaintOf(error: unknown): string {
   const { stderr = "", message } = error as Error & { readonly stderr?: string };
   return stderr.split("\n").find((line) => !/^$|^npm err\S* code /i.test(line)) ?? message;
@@ -117,10 +118,10 @@ async function describeNode(file: string): Promise<PackedNode> {
   }
 }
 
-/** What every Linux with glibc has. */
+/** Libraries that every glibc-based Linux has. */
 const everywhere = /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
 
-/** Whether it runs elsewhere, by what it says of itself. */
+/** Determines where a Node binary can run from the properties that it reports. */
 export function judgeNode(file: string, facts: NodeFacts): PackedNode {
   const { version, platform, arch, glibc, libraries } = facts;
   const name = `node ${version.slice(1)}`;
@@ -140,7 +141,7 @@ export function judgeNode(file: string, facts: NodeFacts): PackedNode {
   return { file, description: `${name} for ${arch} machines${where}`, warning, isLikeOurs };
 }
 
-/** By the header of a program for Linux; null: it is none. */
+/** Reads the architecture from an ELF header. Returns null if the file is not an ELF binary. */
 function archOf(file: string): string | null {
   const header = Buffer.alloc(20);
   const descriptor = openSync(file, "r");
