@@ -1,5 +1,5 @@
-// Has what a call writes to standard output or error go to that call: through the streams, as the
-// console does, and by descriptor, as most loggers do. Which call runs, others know.
+// Intercepts stdout and stderr, so that output can be attributed to the running call. It covers both the
+// streams, which the console uses, and writes to the file descriptors, which most loggers use.
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 
@@ -8,9 +8,9 @@ type TakeOutput = (data: string | Uint8Array) => boolean;
 type AnyFunction = (...args: unknown[]) => unknown;
 
 /**
- * Has `take` get what is written to standard output or error in this thread or process from now on. Once.
+ * Passes all later stdout and stderr output of this thread to `take`. Call it only once.
  *
- * @param take - false: it goes where it always does
+ * @param take - returns false to let the output through to its normal destination
  */
 export function captureOutput(take: TakeOutput): void {
   for (const stream of [process.stdout, process.stderr]) captureStream(stream, take);
@@ -45,7 +45,7 @@ export function captureOutput(take: TakeOutput): void {
       return bytes !== undefined && take(bytes) ? null : undefined;
     });
   }
-  // Those who have imported them by name.
+  // Also update the named ESM imports of these functions.
   syncBuiltinESMExports();
 }
 
@@ -65,7 +65,7 @@ function captureStream(stream: NodeJS.WriteStream, take: TakeOutput): void {
 
 type Name = "write" | "writeSync" | "writev" | "writevSync" | "writeFileSync" | "appendFileSync";
 
-/** @param instead - gives undefined for what is to go where it always does; null stands for nothing */
+/** Patches an `fs` function. `instead` returns undefined to call the original, or null to return undefined. */
 function replace(name: Name, instead: AnyFunction): void {
   const original = fs[name] as unknown as AnyFunction;
   const replaced = (...args: unknown[]): unknown => {
@@ -73,7 +73,7 @@ function replace(name: Name, instead: AnyFunction): void {
     if (given === undefined) return Reflect.apply(original, fs, args);
     return given === null ? undefined : given;
   };
-  // Among them is how it becomes a promise.
+  // Copy the original's properties, which include the one that `util.promisify` uses.
   Object.defineProperties(replaced, Object.getOwnPropertyDescriptors(original));
   Object.assign(fs, { [name]: replaced });
 }
@@ -83,7 +83,7 @@ const isOutput = (fd: unknown): boolean => fd === 1 || fd === 2;
 const viewed = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer =>
   Buffer.from(buffer as ArrayBuffer, byteOffset, byteLength);
 
-/** @param rest - what `fs.writeSync` takes after the data; undefined: what makes no sense */
+/** Returns the bytes that `fs.writeSync(fd, data, ...rest)` would write, or undefined for invalid arguments. */
 function bytesOf(data: unknown, rest: readonly unknown[]): Uint8Array | undefined {
   if (typeof data === "string") {
     const encoding = typeof rest[1] === "string" ? (rest[1] as BufferEncoding) : "utf8";

@@ -1,5 +1,4 @@
-// How a cluster of teams is to be, and whether that makes sense.
-// Starts nothing, and asks no launcher.
+// The options of `MPICluster` and their validation.
 import { parseBytes } from "@acme/config";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 
@@ -58,7 +57,7 @@ export function checkTeams(teams: number): void {
   throw new ArgumentError(`there cannot be ${teams} teams: give a whole number of at least 0`);
 }
 
-/** Bytes for each team; null: no limit. */
+/** Returns each team's memory limit in bytes, or null for no limit. */
 export function memoryOfTeam(
   { memoryLimit, teams = 1 }: MPIClusterOptions,
   machineBytes: number,

@@ -1,5 +1,6 @@
-// How the members of a team talk to each other, and the team of one, which everybody is who runs
-// alone. Functions of users load this wherever they run, so that it knows no MPI library.
+// The `Communicator` interface, its argument checks, and the single-rank implementation that calls get
+// outside an MPI team. User functions load this module on any worker, so it must not import the MPI
+// library.
 import { AcmeError } from "@acme/protocol";
 
 /** A typed array that ranks exchange without copying. */
@@ -132,7 +133,7 @@ function refuseOneself(other: number): never {
   );
 }
 
-/** @throws CommunicatorError if nobody in a team of this size has this rank */
+/** @throws CommunicatorError if the rank is out of range */
 export function checkMember(rank: number, size: number): void {
   if (Number.isInteger(rank) && rank >= 0 && rank < size) return;
   const members = size === 1 ? "only 0" : `those from 0 to ${size - 1}`;
@@ -153,7 +154,7 @@ export function checkShares<T>(
 
 const namedReductions: readonly unknown[] = ["sum", "prod", "min", "max"];
 
-/** @throws CommunicatorError for an unknown reduction, or one that is not for such a value */
+/** @throws CommunicatorError if the reduction is unknown or does not support the value's type */
 export function checkReduction(value: unknown, how: unknown): void {
   if (typeof how === "function") return;
   if (!namedReductions.includes(how)) {
@@ -178,12 +179,12 @@ export function checkSplit(color: number | undefined, key: number): void {
 
 const isInt32 = (value: number): boolean => (value | 0) === value;
 
-/** Whether members exchange it without encoding. */
+/** Whether a value can be sent without serialization. */
 export const isNumericArray = (value: unknown): value is NumericArray =>
   ArrayBuffer.isView(value) &&
   !(value instanceof DataView) &&
   !(value instanceof Uint8ClampedArray);
 
-/** What comes back from others is nobody's argument, and neither is what comes back from oneself. */
+/** Copies a typed array, so that a rank's own contribution to a result does not alias its argument. */
 export const own = <T>(value: T): T =>
   isNumericArray(value) ? (value.slice() as NumericArray & T) : value;

@@ -1,5 +1,4 @@
-// What can go wrong with teams, told so that whoever started them, or calls them, knows what to do.
-// Errors of members that talk to each other are the communicator's.
+// The errors of MPI teams, with advice on how to fix them. `CommunicatorError` is in communicator.ts.
 import { AcmeError } from "@acme/protocol";
 
 /** Thrown when MPI, its launcher or a team cannot be started. */

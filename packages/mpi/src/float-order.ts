@@ -1,12 +1,13 @@
-// Floats as integers of the same order, for "min" and "max". MPI compares floats with `>`, so its result
-// depends on which rank holds a NaN, or which zero; integers give what `Math.min` and `Math.max` do.
+// Maps floats to integers with the same order, for the reductions "min" and "max". MPI compares floats with
+// `>`, so its result depends on which rank holds a NaN or a signed zero. Reducing the integers instead
+// gives the same results as `Math.min` and `Math.max`.
 import { endianness } from "node:os";
 
 type Floats = Float32Array | Float64Array;
 
 const signBit = 1 << 31;
 
-/** A copy in which NaN is beyond all numbers, on the side that wins. */
+/** Converts a copy of the floats. NaN becomes the largest value for "max" and the smallest for "min". */
 export function toOrdered(floats: Floats, how: "min" | "max"): Int32Array | BigInt64Array {
   const copy = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength).slice();
   const words = new Int32Array(copy.buffer);
@@ -19,19 +20,19 @@ export function toOrdered(floats: Floats, how: "min" | "max"): Int32Array | BigI
   return width === 1 ? words : new BigInt64Array(copy.buffer);
 }
 
-/** The floats again, in the same memory. */
+/** Converts the integers back to floats in place. */
 export function fromOrdered({ buffer, BYTES_PER_ELEMENT }: Int32Array | BigInt64Array): Floats {
   flipNegatives(buffer, BYTES_PER_ELEMENT);
   return BYTES_PER_ELEMENT === 4 ? new Float32Array(buffer) : new Float64Array(buffer);
 }
 
-/** Words of 32 bits in an element, and which of them has the sign. */
+/** Returns the number of 32-bit words per element, and the index of the word with the sign bit. */
 const layout = (bytes: number) => ({
   width: bytes / 4,
   high: endianness() === "LE" ? bytes / 4 - 1 : 0,
 });
 
-/** Negative floats grow in magnitude as their bits do, so all bits but the sign are inverted. */
+/** Inverts all bits but the sign of negative floats, whose bit patterns would otherwise sort in reverse. */
 function flipNegatives(buffer: ArrayBufferLike, bytes: number): void {
   const words = new Int32Array(buffer);
   const { width, high } = layout(bytes);

@@ -1,4 +1,4 @@
-// Public API of this package; nothing else is reachable from outside.
+// The public API of this package.
 
 export type { MPIClusterOptions } from "./cluster-options.js";
 export {

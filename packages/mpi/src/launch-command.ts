@@ -1,5 +1,5 @@
-// How each launcher is told to start a program several times. Asks the launcher which one it is, since
-// all of them are called `mpirun`.
+// Builds the arguments and environment for an MPI launcher. The implementation is detected with
+// `--version`, since all of them are called `mpirun`.
 import { execFile } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { isIP } from "node:net";
@@ -17,23 +17,23 @@ type Environment = Record<string, string | undefined>;
 interface Launch {
   /** Name or path, such as `mpirun`, `mpirun.mpich` or `srun`. */
   readonly launcher: string;
-  /** For the launcher, after our own. */
+  /** Additional arguments for the launcher, placed after ours. */
   readonly launcherArgs?: readonly string[] | undefined;
   readonly ranks: number;
-  /** Variables beside those of this process. */
+  /** Environment variables to add to those of this process. */
   readonly env?: Readonly<Environment>;
 }
 
-/** What the launcher is started with. The program and its arguments follow `args`. */
+/** The launcher's arguments and environment. The program and its arguments follow `args`. */
 export interface PreparedLaunch {
   readonly args: readonly string[];
   readonly env: Environment;
 }
 
 /**
- * Makes it safe to start the launcher, also several times at once.
+ * Prepares a launch in a way that lets several launchers run at once.
  *
- * @throws MpiStartError if there is no such launcher
+ * @throws MpiStartError if the launcher is not installed
  */
 export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
   const { launcher, launcherArgs = [], ranks } = launch;
@@ -42,20 +42,21 @@ export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
     args: [...own, "-n", `${ranks}`, ...launcherArgs],
     env,
   });
-  // Others would wait for one that has died; and each team has only its part of the job.
+  // Kill the step if one rank dies, or the others would hang. `--exact` limits a team to its share of the
+  // job.
   if (basename(launcher) === "srun") return withOwn("--kill-on-bad-exit=1", "--exact");
   const version = await versionOf(launcher);
   if (!/open.?mpi|open.?rte|prte/i.test(version)) return withOwn();
   if (/\((?:Open MPI|OpenRTE)\) [2-4]\./.test(version)) keepSessionDirectory(env);
-  // Several may share a machine, and none knows which cores the others have.
+  // Disable binding, since several teams may share a machine without knowing each other's cores.
   return withOwn("--oversubscribe", "--bind-to", "none");
 }
 
 /**
- * Before OpenMPI 5 all launchers of a user share one session directory on a machine. Each removes it if
- * it is empty, at its start and its end, and one that has just made it then fails: open-mpi/ompi#8510.
- * A folder in it prevents that. A directory for each launch would too, but OpenMPI would use its path on
- * the other machines as well, where nobody removes it.
+ * Works around open-mpi/ompi#8510. Before Open MPI 5, all of a user's launchers on a machine share one
+ * session directory. Each removes it at startup and exit if it is empty, which breaks a launcher that has
+ * just created it. Keeping a subfolder in it prevents that. A separate directory per launch would also
+ * work, but Open MPI would create it on the other machines too, where nothing would remove it.
  */
 function keepSessionDirectory({ TMPDIR, TEMP, TMP }: Environment): void {
   const host = isIP(hostname()) ? hostname() : hostname().split(".")[0];
@@ -63,17 +64,17 @@ function keepSessionDirectory({ TMPDIR, TEMP, TMP }: Environment): void {
   try {
     mkdirSync(`${shared}/acme`, { recursive: true, mode: 0o700 });
   } catch {
-    // OpenMPI may be set up to use another place; if not, it says what is wrong with this one.
+    // Open MPI may be configured to use another directory. If not, it reports the problem itself.
   }
 }
 
-/** What starts programs of MPI here: on a team, what has started that. */
+/** Returns the launcher for MPI programs. Inside a team, this is the launcher that started the team. */
 export const launcherHere = (): string => process.env[launcherVariable] ?? "mpirun";
 
-/** What a launcher finds in its environment, which may be that of another one's process. */
+/** Returns the environment for a launcher, without the variables of any launcher that started this process. */
 export const launchEnvironment = (launcher: string): Environment => ({
   ...withoutLauncher(process.env),
-  // In a job of SLURM mpirun has a step on all machines, for which the next one would wait.
+  // In a SLURM job, mpirun creates a step on all nodes, which would block the next mpirun.
   ...(basename(launcher) === "srun" ? {} : { SLURM_OVERLAP: "1" }),
 });
 
@@ -93,7 +94,7 @@ async function askVersion(launcher: string): Promise<string> {
     return stdout;
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    // The second is said where a folder of the PATH is closed to this user.
+    // A missing command gives EACCES if a folder on the PATH is not accessible.
     if (code !== "ENOENT" && code !== "EACCES")
       throw new MpiStartError(`${launcher} cannot be used: ${message}`, error);
     throw new MpiStartError(

@@ -1,22 +1,22 @@
-// Which MPI launcher started this process, and as which of how many, from the environment alone: what
-// a launcher sets is the same before and without any MPI library.
-/** What a launcher told one of its processes. */
+// Detects which MPI launcher started this process, with its rank and the number of ranks. It reads only
+// environment variables, so it works without an MPI library.
+/** The information that a launcher gives to each of its processes. */
 export interface Launcher {
-  /** `openmpi`: its `mpirun`. `pmi`: Hydra of MPICH and Intel MPI, `srun --mpi=pmi2`, and others. `slurm`: `srun`. */
+  /**
+   * `openmpi` is Open MPI's `mpirun`. `pmi` covers Hydra (MPICH and Intel MPI), `srun --mpi=pmi2` and
+   * others. `slurm` is `srun`.
+   */
   readonly kind: "openmpi" | "pmi" | "slurm";
-  /** This process among all, from 0 on. */
+  /** Rank of this process, starting at 0. */
   readonly rank: number;
   readonly size: number;
-  /** This process among those on its machine, if the launcher says so. */
+  /** Rank among the processes on this machine, if the launcher provides it. */
   readonly localRank: number | undefined;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/**
- * Under `mpirun` in a job of SLURM the variables of SLURM describe the job, not these processes, so
- * that they are asked last.
- */
+/** Each launcher's variables. SLURM's come last: under `mpirun` they describe the job, not these processes. */
 const sources = [
   {
     kind: "openmpi",
@@ -30,7 +30,8 @@ const sources = [
     size: "PMI_SIZE",
     localRanks: ["MPI_LOCALRANKID", "SLURM_LOCALID"],
   },
-  // Of the step: a script that `sbatch` runs has a rank too, but is one process whatever the job's size.
+  // Use the step's size. An `sbatch` script also has a rank, but is a single process whatever the job's
+  // size.
   {
     kind: "slurm",
     rank: "SLURM_PROCID",
@@ -39,7 +40,7 @@ const sources = [
   },
 ] as const;
 
-/** Ranks that come without a size: from Hydra with a PMI port, HPE's PALS, Cray's ALPS, and others. */
+/** Rank variables of launchers that set no size: Hydra with a PMI port, HPE's PALS, Cray's ALPS and others. */
 const bareRanks = [
   "PMI_ID",
   "PMI_RANK",
@@ -51,9 +52,10 @@ const bareRanks = [
 ];
 
 /**
- * Reads which launcher started this process. Ask before MPI is initialised, which sets variables of its own.
+ * Detects the launcher that started this process. Call it before initializing MPI, which sets more
+ * variables.
  *
- * @returns null if none did
+ * @returns null if the process was not started by a launcher
  * @example
  * ```ts
  * const launcher = readLauncher();
@@ -67,10 +69,10 @@ export function readLauncher(env: Environment = process.env): Launcher | null {
   return rank < size ? { kind: "pmi", rank, size, localRank: undefined } : null;
 }
 
-/** The rank of this process, if neither its launcher nor `ACME_WORLD_SIZE` says of how many. */
+/** Returns this process's rank if neither the launcher nor `ACME_WORLD_SIZE` gives the number of ranks. */
 export function rankWithoutSize(env: Environment): { variable: string; rank: number } | undefined {
   const known = knownLauncher(env);
-  // In a job, Hydra starts its proxies with srun: SLURM's variables describe those.
+  // Inside a job, Hydra starts its proxies with srun, so SLURM's variables describe the proxies.
   const names = known === null ? bareRanks : known.kind === "slurm" ? ["PMI_ID"] : [];
   const variable = names.find((name) => count(env[name]) !== undefined);
   if (variable === undefined) return undefined;
@@ -78,7 +80,7 @@ export function rankWithoutSize(env: Environment): { variable: string; rank: num
   return rank < (count(env.ACME_WORLD_SIZE) ?? 0) ? undefined : { variable, rank };
 }
 
-/** Which family of MPI libraries to try first: `srun --mpi=pmix` is how OpenMPI is started. */
+/** Whether to try Open MPI's library first. `srun --mpi=pmix` is the usual way to start Open MPI programs. */
 export const prefersOpenMpi = ({ kind }: Launcher, env: Environment = process.env): boolean =>
   kind === "openmpi" || (kind === "slurm" && env.PMIX_RANK !== undefined);
 
@@ -95,7 +97,7 @@ function knownLauncher(env: Environment): Launcher | null {
 const count = (text: string | undefined): number | undefined =>
   text !== undefined && /^\d+$/.test(text) ? Number(text) : undefined;
 
-/** What launchers tell their processes, which would take a launcher in one of them for a part of itself. */
+/** Matches the variables that launchers set. A nested launcher that saw them would try to join the outer launch. */
 const ofLaunchers = new RegExp(
   "^(?:PMIX?_|PMIX|ORTE_|PRTE_|HYDI?_|HYDRA_|MPI_LOCAL|MPIR_|MPIEXEC_|" +
     `(?:${bareRanks.join("|")}|ACME_WORLD_SIZE)$|` +
@@ -104,8 +106,8 @@ const ofLaunchers = new RegExp(
 );
 
 /**
- * The environment without what a launcher has put into it, so that a program can start another one.
- * What users set for MPI stays.
+ * Returns the environment without a launcher's variables, so that it can be used for another launch. The
+ * user's own MPI settings are kept.
  */
 export const withoutLauncher = (env: Environment): Record<string, string | undefined> =>
   Object.fromEntries(Object.entries(env).filter(([name]) => !ofLaunchers.test(name)));

@@ -1,47 +1,46 @@
-// Every bound of this package by name.
-// Those of workers and schedulers that teams belong to stand with them.
+// The timeouts and limits of this package. Those of workers and schedulers are in their own packages.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
 export const mpiLimits = Object.freeze({
-  /** Bytes that one call of MPI moves; it counts them in 31 bits. */
+  /** Maximum bytes per MPI call, whose counts are signed 32-bit integers. */
   pieceBytes: 256 * MiB,
-  /** Pieces of a call up to this size go to all members in one. */
+  /** A call's frames up to this size are broadcast together in one message. */
   togetherBytes: 64 * KiB,
-  /** A result's frame leaves the thread that computes by two copies up to this size, else by one. */
+  /** Result frames up to this size are cloned to the main thread (two copies). Larger ones need only one copy. */
   clonedBytes: 64 * MiB,
-  /** Of the slowest network that members wait for, per millisecond. */
+  /** The slowest network speed that deadlock detection allows for. */
   slowBytesPerMs: 10_000,
-  /** Between two signs of life of a member. */
+  /** Interval between a member's heartbeats. */
   heartbeatMs: 1_000,
-  /** For the other members of a call to end, once one has failed or nobody wants the call. */
+  /** How long a call's remaining members have to finish after one has failed or the call is cancelled. */
   graceMs: 3_000,
-  /** Without a sign of life, until a member is taken for dead. */
+  /** A member that sends no heartbeat for this long is considered dead. */
   silentMs: 5_000,
-  /** In which members wait for nobody but each other, until their call is given up. */
+  /** A call is considered deadlocked once all its members have been blocked in MPI for this long. */
   stuckMs: 4_000,
-  /** From the start of a team's first process until its worker is registered. */
+  /** How long a team has from the start of its first process until its worker must be registered. */
   startMs: 60_000,
-  /** For the worker of a team that ends to hand over what only it holds. */
+  /** How long a retiring team's worker has to hand over the results that only it holds. */
   leaveMs: 30_000,
-  /** The same, of a team that is broken: its launcher may end all within a second. */
+  /** The handover time for a broken team. It is short because the launcher may kill all members within a second. */
   brokenLeaveMs: 2_000,
-  /** The same, of one whose cluster has been closed, or is gone. */
+  /** The handover time for a team whose cluster has closed or disappeared. */
   closeMs: 500,
-  /** For members to end after that, until they are killed. */
+  /** How long members have to exit after being told to leave, before they are killed. */
   endMs: 3_000,
-  /** For a launcher that was asked to end. */
+  /** How long a launcher has to exit before it is sent a stronger signal. */
   launcherEndMs: 5_000,
-  /** Before a team that has ended is started again; grows with each that did not get ready. */
+  /** Delay before a team is replaced. It doubles with each consecutive failed start. */
   restartMs: 200,
-  /** Teams in a row that end before they are ready, until no other is started. */
+  /** Teams are no longer replaced after this many consecutive failed starts. */
   failedStarts: 3,
-  /** Of what a launcher said last, for the message that its team could not start. */
+  /** How much of a launcher's last output is quoted when its team fails to start. */
   tailCharacters: 2_000,
-  /** Between two looks at the memory of a team's worker. */
+  /** Interval between checks of the memory use of a team's worker. */
   memoryProbeMs: 1_000,
-  /** For values that nobody took, before their communicator is freed. */
+  /** How many times to probe for unreceived messages before freeing a communicator. */
   lastLooks: 10,
-  /** Tags from 0 to this are there in every MPI. */
+  /** The highest tag that every MPI implementation supports. */
   tag: 32_767,
 });

@@ -1,5 +1,5 @@
-// A cluster whose workers are teams of MPI processes: a scheduler in this process, and one launcher for
-// each team, so that a crash costs one team and no more. What teams do is theirs.
+// A cluster whose workers are teams of MPI processes. The scheduler runs in this process. Each team has its
+// own launcher, so that a crash affects only one team.
 
 import { execFile } from "node:child_process";
 import { EventEmitter } from "node:events";
@@ -53,7 +53,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   readonly #directory: PassingCluster;
   readonly #scheduler: HostedScheduler;
   readonly #teams = new Set<LaunchedTeam>();
-  /** Also those that are ending. */
+  /** All teams whose launchers are still running, including those that are shutting down. */
   readonly #processes = new Set<LaunchedTeam>();
   #wanted = 0;
   #started = 0;
@@ -159,7 +159,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     return this.#plan.ranks;
   }
 
-  /** @internal For who wants to send it to a task, or to return it. */
+  /** @internal The advice shown when a user tries to send the cluster to a task or return it from one. */
   get [Symbol.for("acme.advice")]() {
     return "await Client.connect() inside of the function connects to the cluster that runs it";
   }
@@ -204,7 +204,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   async #close(): Promise<void> {
     clearTimeout(this.#restart);
     const awake = setInterval(() => {}, mpiLimits.launcherEndMs);
-    // It takes its workers along, and they their teams.
+    // Closing the scheduler stops its workers, and each worker's team ends with it.
     await this.#scheduler.close("the cluster of MPI processes was closed");
     const teams = [...this.#processes];
     for (const team of teams) team.close();
@@ -230,7 +230,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   async #fill(): Promise<void> {
     if (this.#teams.size >= this.#wanted) return;
     const launch = await prepareLaunch(this.#plan);
-    // Nothing waits from here on, so that calls that overlap count each other's teams.
+    // There must be no `await` below, so that concurrent calls see each other's teams.
     while (this.#teams.size < this.#wanted && this.#closing === undefined) {
       const name = `mpi-${this.#started}`;
       this.#started += 1;
@@ -274,8 +274,8 @@ displayAs(MPICluster, ({ schedulerAddress, nWorkers, ranks, dashboardLink: link 
   link,
 }));
 
-// Under which address the machines of teams reach this one: in a job they may be its other machines.
-// Loopback outside of jobs, where nobody else needs to see it.
+// Returns the address at which teams can reach this machine. In a batch job they may run on other nodes.
+// Outside a job, loopback is enough.
 async function ownAddress(): Promise<string> {
   const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
   if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";

@@ -1,5 +1,5 @@
-// The communicator of a real team: what members pass to each other, as calls of MPI. Each value is
-// announced by a few numbers, then sent from where it is to where it will be.
+// Implements `Communicator` with the MPI library. Each value is preceded by an announcement of its kind and
+// size, and its bytes are then sent directly into their final buffer.
 import { deserialize, serialize } from "node:v8";
 import {
   type Communicator,
@@ -19,7 +19,7 @@ import { anyTag, type OpName, type TypeName, undefinedColor } from "./library/fa
 import type { Libmpi } from "./library/libmpi.js";
 import { mpiLimits } from "./limits.js";
 
-/** By their place in an announcement. */
+/** The supported typed arrays. An announcement identifies a kind by its index in this list. */
 const arrayKinds: readonly (readonly [new (buffer: ArrayBuffer) => NumericArray, TypeName])[] = [
   [Float64Array, "DOUBLE"],
   [Float32Array, "FLOAT"],
@@ -33,16 +33,16 @@ const arrayKinds: readonly (readonly [new (buffer: ArrayBuffer) => NumericArray,
   [BigUint64Array, "UINT64"],
 ];
 const encodedKind = arrayKinds.length;
-/** In place of a value that cannot be sent, so that nobody waits for it: why not. */
+/** The kind of an error message that replaces an unserializable value, so that the receivers do not hang. */
 const refusedKind = encodedKind + 1;
 
-/** A value on its way: what it is, and its bytes. */
+/** A value prepared for sending. */
 interface Parcel {
   readonly kind: number;
   readonly bytes: Uint8Array;
 }
 
-/** Told before and after each call that may have to wait for others. */
+/** Notified before and after each blocking MPI call, for deadlock detection. */
 export interface WaitWatch {
   begin(operation: string, bytes: number): void;
   end(): void;
@@ -61,9 +61,9 @@ export class MpiCommunicator implements Communicator {
   readonly #comm: number;
   readonly #announcement = new Float64Array(2);
   readonly #status = new Int32Array(8);
-  /** Communicators that came from this one, which end with it. */
+  /** Communicators split from this one, which are freed with it. */
   readonly #parts: MpiCommunicator[] = [];
-  /** Where values for `gather` and `scatter` go, so that no `recv` takes them. */
+  /** A duplicate communicator for `gather` and `scatter`, so that a user's `recv` cannot take their messages. */
   #inner: number | undefined;
 
   constructor(process: MpiProcess, comm: number) {
@@ -119,7 +119,7 @@ export class MpiCommunicator implements Communicator {
 
   scatter<T>(values: readonly T[] | undefined, root = 0): T {
     checkMember(root, this.size);
-    // Before anybody waits for a value: a wrong list fails on all members, not on one.
+    // Broadcast the result of the check first, so that an invalid list fails on all members and none hangs.
     const isRight = Array.isArray(values) && values.length === this.size;
     const problem = this.bcast(isRight ? undefined : (values?.length ?? null), root);
     if (problem !== undefined)
@@ -202,7 +202,7 @@ export class MpiCommunicator implements Communicator {
     return communicator;
   }
 
-  /** A team of some of the members, which alone call this. @param ranks - in the order of the new ones */
+  /** Creates a communicator of some members, ranked in the order of `ranks`. Only those members call this. */
   among(ranks: readonly number[]): MpiCommunicator {
     const { mpi } = this.#process;
     const [all, some, part] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
@@ -222,14 +222,14 @@ export class MpiCommunicator implements Communicator {
     return new MpiCommunicator(this.#process, Number(part[0]));
   }
 
-  /** After this nobody in this process calls MPI. */
+  /** Finalizes MPI. This process must not call MPI afterwards. */
   finalize(): void {
     this.#process.mpi.calls.Finalize();
   }
 
   /**
-   * Lets go of it once all members have ended what they did with it. One for which something was sent
-   * that nobody took is kept: a later communicator in its place would get it.
+   * Frees the communicator. All members must have finished using it. One with unreceived messages is leaked
+   * on purpose, because a later communicator that reused its context would receive them.
    */
   free(): void {
     for (const part of this.#parts) part.free();
@@ -246,7 +246,7 @@ export class MpiCommunicator implements Communicator {
   #holdsValue(comm: number): boolean {
     const { calls, abi } = this.#process.mpi;
     const flag = new Int32Array(1);
-    // The first looks only have MPI fetch what has come.
+    // Probe several times, since the first probes may only make MPI process incoming data.
     for (let looks = 0; looks < mpiLimits.lastLooks && flag[0] === 0; looks++) {
       calls.Iprobe(abi.anySource, anyTag, comm, flag, this.#status);
     }
@@ -269,7 +269,7 @@ export class MpiCommunicator implements Communicator {
 
   #announced(): Parcel {
     const [kind = 0, bytes = 0] = this.#announcement;
-    // Not filled with zeros first: every byte will be written.
+    // Skip zero-filling, since every byte will be overwritten.
     return { kind, bytes: Buffer.allocUnsafeSlow(bytes) };
   }
 
@@ -312,7 +312,7 @@ export class MpiCommunicator implements Communicator {
     }
   }
 
-  /** A number is an array of one. */
+  /** Runs a built-in reduction. A number is treated as an array of length 1. */
   #combine<T>(operation: string, value: T, how: string, combine: Combine): T {
     const given = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
     const kind = typeof value === "number" ? -1 : kindOf(given);
@@ -345,10 +345,11 @@ export class MpiCommunicator implements Communicator {
     return result as A;
   }
 
-  /** MPI would mix them up, or wait for ever, and say nothing. */
+  /** Checks that all members pass the same type, length and operator. MPI would silently corrupt data or hang. */
   #refuseDifferent(operation: string, [kind, length, how]: [number, number, string]): void {
     const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(how)];
-    // The largest of each, and of its negative: the same for all members if nobody differs.
+    // One MAX reduction of each value and its negation gives its maximum and minimum, which are equal if
+    // all agree.
     const both = Float64Array.from([...facts, ...facts.map((fact) => -fact)]);
     const largest = new Float64Array(both.length);
     const { calls, abi } = this.#process.mpi;

@@ -1,21 +1,29 @@
-// What a team's first member hears, and what it has others do.
-// Plain data; nothing here is sent as it is.
+// The core of an MPI team, which runs in its first member. It assigns calls to members, and decides when a
+// call has ended and when the team is broken.
+//
+// - A member runs at most one call at a time, and calls start in the order in which they arrived.
+// - A call's members are freed only when all of them have finished.
+// - A member that is blocked in MPI cannot be interrupted, so the only remedy is to end the whole team.
+//
+// For example, a call runs on members 0 and 1, and member 1 throws. Member 0 is told to abort, but is
+// blocked in a barrier. After `graceMs`, the call fails with member 1's error, the team is marked as
+// broken, and all its other calls are reported as lost.
 
-/** A call for members of this team; numbered by whoever carries its messages. */
+/** The id of a call, assigned by the shell in team/lead.ts. */
 type CallId = number;
 
-/** What a member has been doing in MPI at its last word. */
+/** The MPI operation in which a member was blocked at its last heartbeat. */
 export interface Waiting {
   readonly operation: string;
-  /** On the clock of the first member. */
+  /** When the operation started, by the first member's clock. */
   readonly sinceMs: number;
-  /** What so many bytes may take. */
+  /** The time allowed for transferring the operation's data. */
   readonly allowedMs: number;
 }
 
 export type TeamEvent =
   | { readonly type: "asked"; readonly call: CallId; readonly ranks: number }
-  /** Whoever asked has cancelled it, or is gone. */
+  /** The caller has cancelled the call or disconnected. */
   | { readonly type: "unwanted"; readonly call: CallId }
   | {
       readonly type: "ended";
@@ -23,39 +31,37 @@ export type TeamEvent =
       readonly member: number;
       readonly failed: boolean;
     }
-  /** The main thread of a member lives; null: its function does not wait in MPI. */
+  /** A member's main thread is alive. `waiting` is null unless its function is blocked in MPI. */
   | { readonly type: "heartbeat"; readonly member: number; readonly waiting: Waiting | null }
   | { readonly type: "lost"; readonly member: number; readonly how: string };
 
 /** How a call ended. */
 export type Settled =
-  /** With what this member gave, or threw. */
+  /** The call's outcome is the return value or error of this member. */
   | { readonly type: "returned" | "threw"; readonly member: number }
-  /** By a mistake in it that only the team as a whole shows. */
+  /** The call's members are deadlocked. */
   | { readonly type: "stuck"; readonly reason: string }
-  /** The team is no more; it may be made elsewhere. */
+  /** The call was cancelled or the team has ended. It may be retried on another team. */
   | { readonly type: "lost"; readonly reason: string };
 
 export class TeamOutbox {
   readonly start: { readonly call: CallId; readonly members: readonly number[] }[] = [];
   readonly abort: { readonly call: CallId; readonly members: readonly number[] }[] = [];
   readonly settled: { readonly call: CallId; readonly how: Settled }[] = [];
-  /** The team cannot go on, and is to be ended. */
+  /** Why the team must be shut down, or null if it can continue. */
   broken: string | null = null;
   wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
 export const newTeamOutbox = (): TeamOutbox => new TeamOutbox();
 
-// Which members of a team make which call, when a call has ended, and when the team has: a member that
-// waits in MPI for one that will not come cannot be called back, only ended.
 
 interface TeamLimits {
-  /** For the other members to end, once one of them has failed or nobody wants the call. */
+  /** How long the remaining members have to finish after one has failed or the call is cancelled. */
   readonly graceMs: number;
-  /** Without a word of its main thread, until a member with a call is taken for dead. */
+  /** A busy member that sends no heartbeat for this long is considered dead. */
   readonly silentMs: number;
-  /** In which all members wait for each other, until a call is stuck. */
+  /** A call is considered deadlocked once all its unfinished members have been blocked in MPI for this long. */
   readonly stuckMs: number;
 }
 
@@ -67,12 +73,12 @@ interface Member {
 
 interface Call {
   readonly ranks: number;
-  /** Empty until it is started. */
+  /** Empty until the call has started. */
   members: readonly number[];
   readonly ended: Set<number>;
   /** The first member that threw. */
   failed: number | null;
-  /** When it must have ended. */
+  /** The deadline for all members to finish. Infinity until the call fails or is cancelled. */
   dueMs: number;
   isWanted: boolean;
 }
@@ -80,7 +86,7 @@ interface Call {
 interface TeamState {
   readonly limits: TeamLimits;
   readonly members: Member[];
-  /** In the order in which they came. */
+  /** The calls in order of arrival. */
   readonly calls: Map<CallId, Call>;
   broken: string | null;
 }
@@ -154,7 +160,7 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
   hurry(state, event.call, call, nowMs, out);
 }
 
-/** The others may still see that it is over, and end by themselves. */
+/** Asks a call's remaining members to abort, and gives them a grace period to finish. */
 function hurry(state: TeamState, id: CallId, call: Call, nowMs: number, out: TeamOutbox): void {
   call.dueMs = Math.min(call.dueMs, nowMs + state.limits.graceMs);
   const members = call.members.filter((member) => !call.ended.has(member));
@@ -189,7 +195,7 @@ function judge(state: TeamState, id: CallId, call: Call, nowMs: number, out: Tea
   }
 }
 
-/** When it will be plain that none of these goes on; Infinity if one of them does something. */
+/** Returns when these members will count as deadlocked, or Infinity if any of them is not blocked. */
 function stuckAt(state: TeamState, open: readonly number[]): number {
   const times = open.map((member) => {
     const { waiting } = state.members[member] as Member;
@@ -202,7 +208,7 @@ function breakOff(state: TeamState, reason: string): void {
   state.broken ??= reason;
 }
 
-/** In order: a call for many members is not overtaken for ever by those for few. */
+/** Starts a call. Returns false if it must wait; later calls then wait too, so that large calls cannot starve. */
 function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): boolean {
   const call = state.calls.get(id) as Call;
   if (call.members.length > 0) return true;

@@ -1,7 +1,7 @@
-// The two families of MPI libraries as their binaries want them: names to load, and the values that C
-// programs get from `mpi.h`. Loads nothing.
+// The ABIs of the two families of MPI libraries, MPICH and Open MPI: their file names, and the constants
+// that C programs get from `mpi.h`.
 
-/** Names as `mpi.h` has them, without their prefix. */
+/** Maps our datatype names to the suffixes of Open MPI's symbols. */
 const typeNames = {
   BYTE: "byte",
   INT8: "int8_t",
@@ -21,20 +21,20 @@ export type OpName = "SUM" | "PROD" | "MIN" | "MAX";
 
 /** What differs between the families. */
 export interface Abi {
-  /** Handles (`MPI_Comm` and others) are ints, or addresses. */
+  /** The C type of handles such as `MPI_Comm`: an int in MPICH, and a pointer in Open MPI. */
   readonly handle: "int" | "intptr_t";
   readonly world: number;
   readonly errorsReturn: number;
   readonly types: Readonly<Record<TypeName, number>>;
   readonly ops: Readonly<Record<OpName, number>>;
   readonly anySource: number;
-  /** Where an `MPI_Status` of int32 has them. */
+  /** The indices of the source and the tag in an `MPI_Status` viewed as an Int32Array. */
   readonly statusSource: number;
   readonly statusTag: number;
 }
 
 export const anyTag = -1;
-/** The colour of who is in no part of a split. */
+/** `MPI_UNDEFINED`, the color of a rank that joins no part of a split. */
 export const undefinedColor = -32766;
 
 /** MPICH, Intel MPI, MVAPICH and others of the MPICH ABI initiative. */
@@ -62,9 +62,9 @@ export const mpichAbi: Abi = {
 };
 
 /**
- * OpenMPI, whose handles are the addresses of objects in the library.
+ * Returns the ABI of Open MPI, whose handles are the addresses of objects in the library.
  *
- * @param addressOf - of an exported symbol
+ * @param addressOf - returns the address of an exported symbol
  */
 export function openMpiAbi(addressOf: (symbol: string) => number): Abi {
   const types = Object.entries(typeNames).map(([name, symbol]) => [
@@ -90,7 +90,7 @@ export function openMpiAbi(addressOf: (symbol: string) => number): Abi {
 const openMpiNames = ["libmpi.so.40", "libmpi.40.dylib"];
 const mpichNames = ["libmpich.so.12", "libmpi.so.12", "libmpi.12.dylib"];
 
-/** Names of libraries, the one first that fits whoever started this process. */
+/** Returns the library names to try, starting with the family that matches the launcher. */
 export const libraryNames = (isOpenMpi: boolean): readonly string[] => [
   ...(isOpenMpi ? openMpiNames : mpichNames),
   ...(isOpenMpi ? mpichNames : openMpiNames),

@@ -1,5 +1,5 @@
-// The system's MPI library, called as a C program calls it. Loads koffi, which does that, only when a
-// team starts. Knows functions and their arguments, not what they are good for.
+// Binds the C functions of the system's MPI library through the FFI package koffi, which is loaded only
+// when a team starts.
 
 import { CommunicatorError } from "../communicator.js";
 import { MpiStartError } from "../errors.js";
@@ -8,7 +8,7 @@ import { type Abi, libraryNames, mpichAbi, openMpiAbi } from "./families.js";
 type Memory = ArrayBufferView | null;
 type Call<A extends readonly unknown[]> = (...args: A) => number;
 
-/** Functions of MPI; each gives its error code. `comm` and other handles are numbers in both families. */
+/** The MPI functions, which all return an error code. Handles such as `comm` are numbers in both families. */
 interface Functions {
   Init_thread: Call<[argc: null, argv: null, level: number, provided: Int32Array]>;
   Finalize: Call<[]>;
@@ -45,7 +45,7 @@ interface Functions {
   Iprobe: Call<[from: number, tag: number, comm: number, flag: Int32Array, status: Memory]>;
 }
 
-/** Argument by argument: a handle, an int, or memory. */
+/** The argument types of each function: `h` for a handle, `i` for an int and `m` for a pointer to memory. */
 const signatures: Readonly<Record<keyof Functions, string>> = {
   Init_thread: "mmim",
   Finalize: "",
@@ -71,12 +71,12 @@ const signatures: Readonly<Record<keyof Functions, string>> = {
 /** A loaded library. */
 export interface Libmpi {
   readonly abi: Abi;
-  /** First line of what it says of itself. */
+  /** The first line of the library's version string. */
   readonly version: string;
   readonly calls: Functions;
-  /** @throws CommunicatorError with the library's words if a call has failed */
+  /** Checks a return code. @throws CommunicatorError with the library's error message */
   check(code: number): void;
-  /** Memory for a handle that a call gives. */
+  /** Allocates memory into which a function can write a handle. */
   newHandle(): BigInt64Array | Int32Array;
 }
 
@@ -84,14 +84,16 @@ const versionBytes = 8192;
 const errorBytes = 1024;
 
 /**
- * @param isOpenMpi - which family to look for first
- * @param path - a library to take in place of those known by name
- * @throws MpiStartError if there is no koffi or no library
+ * Loads the MPI library.
+ *
+ * @param isOpenMpi - whether to try Open MPI before MPICH
+ * @param path - a specific library to load instead of searching by name
+ * @throws MpiStartError if koffi or the library is missing
  */
 export async function loadLibmpi(isOpenMpi: boolean, path: string | undefined): Promise<Libmpi> {
   const koffi = await loadKoffi();
   const names = path === undefined ? libraryNames(isOpenMpi) : [path];
-  // Parts of OpenMPI that it loads itself look for the library's symbols among all.
+  // Load the symbols globally, because Open MPI's plugins look them up in the global namespace.
   const library = firstOf(names, (name) => koffi.load(name, { global: true, lazy: true }));
   const text = Buffer.alloc(versionBytes);
   const length = new Int32Array(1);

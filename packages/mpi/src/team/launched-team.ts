@@ -1,5 +1,5 @@
-// One team as its cluster sees it: the launcher's process, what comes out of it, and its end. The
-// launcher's standard input is the thread it hangs by: members end when the other end is gone.
+// Manages one team's launcher process for `MPICluster`, including its output and exit. The members exit
+// when the launcher's standard input closes, so they cannot outlive this process.
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -15,12 +15,12 @@ export interface TeamPlan extends MemberOptions {
 
 export class LaunchedTeam {
   readonly name: string;
-  /** Its worker can run tasks. */
+  /** Resolves when the team's worker can run tasks. */
   readonly ready: Promise<void>;
   readonly #end = deferred<string>();
-  /** It makes no further calls. Why, in words for people. */
+  /** Resolves to a readable reason once the team can run no more calls. */
   readonly over = this.#end.promise;
-  /** Nothing of it is left. */
+  /** Resolves when the launcher has exited. */
   readonly ended: Promise<void>;
   isReady = false;
   readonly #process: ChildProcess;
@@ -32,7 +32,7 @@ export class LaunchedTeam {
   private constructor(name: string, launcher: ChildProcess) {
     this.name = name;
     this.#process = launcher;
-    // Its end tells more than what is written in vain.
+    // Ignore write errors, since the launcher's exit status is more informative.
     launcher.stdin?.on("error", () => {});
     launcher.stderr?.on("data", (chunk: Buffer) => this.#print(chunk.toString()));
     this.ready = new Promise((resolve) => {
@@ -52,7 +52,7 @@ export class LaunchedTeam {
         const how =
           signal === null ? `its launcher ended with exit code ${code}` : `it received ${signal}`;
         if (this.isReady) this.#end.resolve(how);
-        // Members that are still starting kill themselves to leave, which launchers tell as a crash.
+        // Members that are still starting leave by killing themselves, which launchers report as a crash.
         else if (!this.#isWanted) this.#end.resolve("it was no longer wanted before it was ready");
         else this.#end.resolve(`${how}\n${this.#tail.trim()}`);
         resolve();
@@ -65,7 +65,7 @@ export class LaunchedTeam {
     const main = fileURLToPath(new URL("./member-main.js", import.meta.url));
     const program = [process.execPath, main, JSON.stringify(options satisfies MemberOptions)];
     const launcher = spawn(plan.launcher, [...args, ...program], {
-      // Ctrl-C is for the program, which decides what becomes of its teams.
+      // Keep Ctrl-C from reaching the launcher, so that the program decides what happens to its teams.
       detached: true,
       env,
       stdio: ["pipe", "pipe", "pipe"],
@@ -73,14 +73,14 @@ export class LaunchedTeam {
     return new LaunchedTeam(plan.name, launcher);
   }
 
-  /** Lets its worker finish and hand over; then it ends. */
+  /** Retires the team after its worker has finished its tasks and handed over its results. */
   leave(): void {
     this.#isWanted = false;
     this.#process.stdin?.end("leave\n");
     this.#killAfter(mpiLimits.leaveMs + mpiLimits.launcherEndMs);
   }
 
-  /** Ends it, whatever it does. */
+  /** Shuts the team down without waiting for its tasks. */
   close(): void {
     this.#isWanted = false;
     this.#process.stdin?.end();
@@ -95,7 +95,7 @@ export class LaunchedTeam {
   #killAfter(ms: number): void {
     clearTimeout(this.#killTimer);
     this.#killTimer = setTimeout(() => {
-      // On SIGTERM launchers end their processes, on other machines too.
+      // Try SIGTERM first, on which launchers also stop their processes on other machines.
       this.#process.kill("SIGTERM");
       this.#killTimer = setTimeout(() => this.#process.kill("SIGKILL"), mpiLimits.launcherEndMs);
     }, ms);
@@ -111,7 +111,7 @@ export class LaunchedTeam {
     }
   }
 
-  /** What tasks print. A launcher's own words on an end say less than what is known of it. */
+  /** Forwards the output of tasks. After a failure, the launcher's messages are dropped, as ours are more precise. */
   #print(text: string): void {
     this.#tail = (this.#tail + text).slice(-mpiLimits.tailCharacters);
     if (this.isReady && !this.#isOver) standardError.write(text);

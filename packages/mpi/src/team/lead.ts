@@ -1,5 +1,5 @@
-// What the first member of a team does besides: it hears all members and whoever wants a call made, has
-// the core decide, and passes on what they say. Knows neither MPI nor what is computed.
+// The additional duties of a team's first member. It hosts the team's worker, accepts connections from
+// members and callers, passes their messages to the core, and relays calls, output and results.
 import { fileURLToPath } from "node:url";
 import {
   addressTowards,
@@ -36,19 +36,19 @@ interface LeadOptions {
   readonly size: number;
   readonly listen: string;
   readonly security: Security | undefined;
-  /** All members have come. */
+  /** Called when all members have connected. */
   readonly onComplete: () => void;
-  /** The team is to be ended. @param thrown - what a member threw that others still wait for */
+  /** Called when the team must shut down. @param thrown - the error of a member that the others were waiting for */
   readonly onBroken: (reason: string, thrown?: Serialized) => void;
 }
 
 type Asked = Extract<ToTeam, { op: "call" }>;
 
-/** A call, until it is settled. */
+/** A call that has not been settled yet. */
 interface TeamCall {
   readonly asker: Connection;
   readonly asked: Asked;
-  /** What members gave or threw. */
+  /** The return values or errors, by member. */
   readonly values: Map<number, Serialized>;
 }
 
@@ -88,7 +88,7 @@ class TeamLead {
     return this.#listener.address;
   }
 
-  /** Has all members end. */
+  /** Tells all members to exit. */
   leave(): void {
     this.#isOver = true;
     this.#loop.stop();
@@ -193,20 +193,20 @@ class TeamLead {
   }
 }
 
-/** To whoever is still there. */
+/** Sends a message if the connection is still open. */
 function send(to: Connection | undefined, message: FromTeam): void {
   if (to?.isOpen) to.send(message);
 }
 
 interface FirstMemberParts {
-  /** Members of the team. */
+  /** Number of members in the team. */
   readonly size: number;
   readonly scheduler: string;
   readonly security: Security | undefined;
   readonly options: Omit<MemberOptions, "cluster" | "library">;
-  /** The worker can run tasks. */
+  /** Called when the worker can run tasks. */
   readonly onReady: () => void;
-  /** The team is to be ended. */
+  /** Called when the team must shut down. */
   readonly onBroken: LeadOptions["onBroken"];
 }
 
@@ -242,12 +242,12 @@ export class FirstMember {
     return first;
   }
 
-  /** Where members find the lead. */
+  /** The address to which members connect. */
   get address(): string {
     return this.#lead.address;
   }
 
-  /** Lets the worker finish or hand over within this time; then all members end. */
+  /** Gives the worker `graceMs` to finish and hand over its results, and then stops all members. */
   leave(graceMs: number): void {
     if (this.#nanny === undefined) this.#lead.leave();
     else this.#nanny.leave(graceMs);
@@ -257,7 +257,7 @@ export class FirstMember {
     const { size, scheduler, security, options } = this.#parts;
     const { defaultWorkFolder, startNanny } = await import("@acme/worker/nanny");
     const entry = import.meta.resolve("@acme/worker/worker-process");
-    // Tasks are not part of what the launcher started; MPI has read its variables long ago.
+    // Hide the launcher's variables from tasks, which are not MPI ranks. MPI has already read them.
     const kept = withoutLauncher(process.env);
     for (const name of Object.keys(process.env)) if (!(name in kept)) delete process.env[name];
     Object.assign(process.env, {
@@ -268,7 +268,7 @@ export class FirstMember {
       listen,
       security,
       entry: fileURLToPath(entry),
-      // A process that waits for calls costs next to nothing, and what fills memory is mostly the members.
+      // Probe rarely, so that an idle team uses little CPU. Most memory is used by the members anyway.
       memoryProbeMs: mpiLimits.memoryProbeMs,
       worker: {
         scheduler,

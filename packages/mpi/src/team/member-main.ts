@@ -1,5 +1,5 @@
-// The program that a launcher starts once for each member of a team. The first one also has the worker
-// through which a scheduler sees the team.
+// The entry script that a launcher starts for each member of a team. The first member also hosts the worker
+// that represents the team to the scheduler.
 import { createInterface } from "node:readline";
 import { type Access, accessByName } from "@acme/credentials";
 import { MpiStartError } from "../errors.js";
@@ -17,7 +17,7 @@ async function main(): Promise<void> {
   if (launcher === null) {
     throw new MpiStartError(`${options.launcher} did not give its processes their ranks`);
   }
-  // Before the first member removes the launcher's variables.
+  // Read this before the first member removes the launcher's variables.
   const isOpenMpi = prefersOpenMpi(launcher);
   const access = accessByName(options.cluster);
   const first = launcher.rank === 0 ? await startFirst(launcher.size, access) : null;
@@ -61,7 +61,7 @@ async function startFirst(size: number, { address, security }: Access): Promise<
   return first;
 }
 
-/** Whoever started the launcher has the other end of its input: a word asks the team to leave. */
+/** Retires the team when the cluster writes a line to the launcher's standard input, or closes it. */
 function leaveWithLauncher(leave: (graceMs: number) => void): void {
   let isAsked = false;
   createInterface({ input: process.stdin })
@@ -70,7 +70,7 @@ function leaveWithLauncher(leave: (graceMs: number) => void): void {
       leave(mpiLimits.leaveMs);
     })
     .on("close", () => {
-      // Without a word it is closed, or gone.
+      // End of input without a line means that the cluster has closed or died.
       if (!isAsked) leave(mpiLimits.closeMs);
     });
   process.on("SIGTERM", () => leave(mpiLimits.brokenLeaveMs));

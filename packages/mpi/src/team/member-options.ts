@@ -1,27 +1,27 @@
-// What a launcher tells every member of a team, as text that all users of a machine may read: secrets
-// are in the cluster's directory.
+// The options passed to each member of a team on its command line. Any user of the machine can read them,
+// so secrets stay in the cluster directory.
 
 export interface MemberOptions {
   /** Directory of the cluster. */
   readonly cluster: string;
-  /** Of the team, and of its worker. */
+  /** The name of the team and of its worker. */
   readonly name: string;
   readonly memoryLimitBytes: number | null;
   readonly localDirectory: string | null;
-  /** Address or name of the machine's network, where it is not the way to the scheduler. */
+  /** The host to listen on. If null, the address that routes to the scheduler is used. */
   readonly host: string | null;
   readonly library: string | null;
   readonly logLevel: "debug" | "info" | "warn" | "error" | "silent";
-  /** What starts programs of MPI in tasks. */
+  /** The launcher with which tasks start MPI programs. */
   readonly launcher: string;
 }
 
-/** Begins a line that a member says to who started its launcher; anything else is for people. */
+/** Marks an output line as a control message from a member to the cluster. Other lines are ordinary output. */
 export const wordMark = "\u001eacme:";
 
 export type MemberWord = { readonly ready: true } | { readonly failed: string };
 
 /** The environment variable by which tasks find their team. */
 export const teamVariable = "ACME_MPI_TEAM";
-/** And what starts programs of MPI there. */
+/** The environment variable that tells tasks which MPI launcher to use. */
 export const launcherVariable = "ACME_MPI_LAUNCHER";

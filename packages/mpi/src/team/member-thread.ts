@@ -1,5 +1,5 @@
-// The program of a member's second thread: it alone calls MPI, and runs the functions of users. While it
-// waits for other members nothing else runs here, which is why another thread hears the team.
+// The entry script of a member's MPI thread, which makes all MPI calls and runs the user's functions. MPI
+// calls block this thread, so the main thread handles the team's control messages.
 
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
@@ -31,7 +31,7 @@ const port = parentPort;
 assert(port !== null, "member-thread runs in a worker thread only");
 const data = workerData as ThreadData;
 
-/** This thread calls MPI, and no other. */
+/** `MPI_THREAD_FUNNELED`: only this thread calls MPI. */
 const funneled = 1;
 
 interface Running {
@@ -41,10 +41,10 @@ interface Running {
 }
 
 let running: Running | undefined;
-/** Of the last call: by now all its members have ended. */
+/** The previous call's communicator. It is freed at the next call, when all its members have finished. */
 let former: MpiCommunicator | undefined;
 
-/** A character may come in two pieces. */
+/** Handles multi-byte characters that are split across writes. */
 const decoder = new StringDecoder("utf8");
 
 const post = (message: FromThread, given: ArrayBuffer[] = []) => port.postMessage(message, given);
@@ -97,7 +97,7 @@ async function call(comm: MpiCommunicator, current: Running): Promise<unknown> {
   );
 }
 
-/** From the first member to all: small frames together, each large one as it is. */
+/** Broadcasts a call's frames from its first member: the small ones together, and each large one separately. */
 function shared(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][] {
   const isSmall = ({ byteLength }: Uint8Array) => byteLength <= mpiLimits.togetherBytes;
   const together = parts?.map((frames) => frames.map((frame) => (isSmall(frame) ? frame : null)));
@@ -120,7 +120,7 @@ function end(current: Running, failed: boolean, frames: readonly Uint8Array[] | 
   }
 }
 
-/** Where `getTaskContext()` looks, and `Client.connect()` inside of a task. */
+/** Provide the context for `getTaskContext()`, and for `Client.connect()` inside a task. */
 const calls = callStorage<object>();
 provideRunningTask(taskAtHand);
 
@@ -158,7 +158,7 @@ function print(data: string | Uint8Array): boolean {
 
 captureOutput(print);
 
-/** An error that nobody caught belongs to the call that runs. */
+/** Fails the running call with an uncaught error, or prints the error if no call is running. */
 const uncaught = (error: unknown) => {
   if (running === undefined) process.stderr.write(`${String((error as Error)?.stack ?? error)}\n`);
   else end(running, true, encodeError(error).frames);

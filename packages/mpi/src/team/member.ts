@@ -1,5 +1,5 @@
-// One member of a team, as this process has it: a thread that has MPI and runs what users wrote, and
-// this one, which hears the team, never waits, and ends the process when the team is no more.
+// The main thread of a team member. It starts the MPI thread, which runs user code. It never blocks, so it
+// can handle the team's control messages and end the process when the team ends.
 import { hostname } from "node:os";
 import { Worker } from "node:worker_threads";
 import { type Connection, connect, type Security } from "@acme/comm";
@@ -13,15 +13,15 @@ import {
   WaitingCell,
 } from "./thread-messages.js";
 
-/** Threads that wait in MPI cannot be stopped, and an ordinary exit would wait for them. */
+/** Kills this process. A normal exit would hang, because a thread blocked in MPI cannot be stopped. */
 export function die(): never {
   process.kill(process.pid, "SIGKILL");
   throw new Error("this process has ended");
 }
 
 /**
- * Some libraries of MPI rewrite the machine code of `mmap` and its like when they start, while threads of
- * node run it: now and then that ends them, or they wait for each other for ever.
+ * Disables the memory hooks of MPI libraries. They patch the machine code of `mmap` and similar functions
+ * at startup, while Node's threads may be running it, which occasionally causes crashes or deadlocks.
  */
 const keepSystemCalls = {
   UCX_MEM_EVENTS: "no",
@@ -38,7 +38,7 @@ export function startMpiThread(workerData: ThreadData): Worker {
 export interface MemberParts {
   readonly data: Omit<ThreadData, "waiting">;
   readonly security: Security | undefined;
-  /** MPI does not start here. */
+  /** Called if MPI fails to start in this process. */
   readonly onFailed: (message: string) => void;
 }
 
@@ -61,7 +61,7 @@ export class Member {
     });
   }
 
-  /** Not all is ours: node under `--watch` and the modules of a function may use the port too. */
+  /** Handles the MPI thread's messages. Ignores unknown ones, as `node --watch` and user modules may use the port. */
   #hearThread(message: FromThread): void {
     if (message.type === "joined") void this.#join(message);
     else if (message.type === "failed") this.#parts.onFailed(message.message);
@@ -86,7 +86,7 @@ export class Member {
       this.#heardMs = performance.now();
       for (const each of messages) this.#hearTeam(each as WireMap);
     });
-    // A first member that is gone takes the team with it, unless all are leaving.
+    // Losing the first member ends the team, unless it is already shutting down cleanly.
     void this.#team.closed.then(() => {
       if (!this.#isLeaving) die();
     });
@@ -111,14 +111,14 @@ export class Member {
     }
   }
 
-  /** Only while a call runs: an idle team costs nothing. */
+  /** Sends a heartbeat. Heartbeats are sent only during a call, so that an idle team uses no CPU. */
   #beat(): void {
-    // The first member answers, unless somebody has stopped it.
+    // The first member answers every heartbeat, so silence means that it has been stopped.
     if (performance.now() - this.#heardMs > mpiLimits.silentMs) die();
     this.#send({ op: "heartbeat", waiting: this.#cell.read() });
   }
 
-  /** The thread goes first: what MPI has in this process is taken down at its exit. */
+  /** Exits cleanly. Terminates the MPI thread first, because the library is torn down when the process exits. */
   async #leave(): Promise<void> {
     this.#thread.removeAllListeners("exit");
     await this.#thread.terminate();
@@ -133,7 +133,7 @@ export class Member {
     if (this.#team?.isOpen) this.#team.send(message);
   }
 
-  /** The launcher ends the others once this process is gone. */
+  /** Reports that the MPI thread has died, and kills this process. The launcher then ends the other members. */
   async #leaveBehind(how: string): Promise<void> {
     this.#send({ op: "gone", how });
     await this.#team?.drained();

@@ -1,5 +1,5 @@
-// Makes one call on members of the team that the task's worker belongs to. Sent by reference: workers
-// import this module, and whatever else it needs when a call for a team comes.
+// Runs a call on the MPI team of the current task's worker. The function is sent by reference, so workers
+// import this module. Its other dependencies are loaded at the first call.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Connection } from "@acme/comm";
@@ -17,12 +17,12 @@ interface Call {
 }
 
 /**
- * Has so many members make the call, each with the same arguments and a communicator.
+ * Runs a function on `ranks` members, each with the same arguments and a communicator.
  *
- * @param template - the function as it was packed, which gets all arguments as one list
- * @returns what the first of them returned
- * @throws what the first of them threw that failed; NotOnTeamError, StuckTeamError; TeamLostError, after
- *   which the task is run elsewhere
+ * @param template - the serialized function, which takes all arguments as one array
+ * @returns the return value of rank 0
+ * @throws the error of the first member that failed; NotOnTeamError, StuckTeamError; TeamLostError, after
+ *   which the task is retried elsewhere
  */
 export async function runOnTeam(
   ranks: number,
@@ -66,7 +66,7 @@ function contextOf({ key, workerAddress, signal }: RunningTask) {
 interface Waiter {
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: Error) => void;
-  /** As part of the task that asked, whose output it is. */
+  /** Writes output in the async context of the calling task, so that it is attributed to that task. */
   readonly write: (text: string) => void;
 }
 
@@ -133,7 +133,7 @@ class Team {
   }
 }
 
-/** One for all tasks of this thread. */
+/** The connection to the team, shared by all tasks of this thread. */
 let known: { readonly address: string; readonly team: Promise<Team> } | undefined;
 
 async function teamAt(address: string, task: RunningTask): Promise<Team> {

@@ -1,25 +1,24 @@
-// Between the two threads of a member: one hears the team and never waits, the other has MPI and runs
-// what users wrote.
+// The messages and shared memory between a member's main thread and its MPI thread.
 
 import type { ToTeam } from "@acme/protocol";
 import type { ClusterAccess } from "@acme/runtime/task";
 import { ownedBytes } from "@acme/runtime/values";
 import { mpiLimits } from "../limits.js";
 
-/** What functions may ask about their call; the same on all members. */
+/** The context of a call, which is the same on all members. */
 export type CallContext = Extract<ToTeam, { op: "call" }>["context"];
 
-/** What the thread starts with. */
+/** The `workerData` of the MPI thread. */
 export interface ThreadData {
   readonly isOpenMpi: boolean;
   readonly library: string | undefined;
-  /** As the launcher said. */
+  /** The number of processes according to the launcher. */
   readonly size: number;
-  /** Where the launcher has started several teams: which one this is of, null for who is of none. */
+  /** This process's team if one launcher has started several. Null if it belongs to no team. */
   readonly team?: number | null | undefined;
-  /** Where the first member listens; it alone knows. */
+  /** The first member's address. Null in the other members, which receive it through MPI. */
   readonly address: string | null;
-  /** What tasks get that connect to the cluster that runs them. */
+  /** The address and credentials for tasks that connect to their own cluster. */
   readonly cluster: ClusterAccess;
   readonly waiting: SharedArrayBuffer;
 }
@@ -29,7 +28,7 @@ export interface RunOrder {
   readonly call: number;
   readonly members: readonly number[];
   readonly context: CallContext;
-  /** The function and its arguments; only the first member has them yet. */
+  /** The serialized function and arguments. Null except on the call's first member, which broadcasts them. */
   readonly parts: readonly [template: readonly Uint8Array[], items: readonly Uint8Array[]] | null;
 }
 
@@ -62,7 +61,7 @@ const operations = [
   "the start of a call",
 ];
 
-/** What the thread with MPI waits for, seen by the other one while it does. */
+/** Shared memory through which the main thread can see which operation the MPI thread is blocked in. */
 export class WaitingCell {
   /** Shared by both threads. */
   readonly memory: SharedArrayBuffer;
@@ -83,7 +82,7 @@ export class WaitingCell {
     this.#facts[0] = 0;
   }
 
-  /** Null: the function computes. */
+  /** Returns the current operation, or null if the thread is not blocked in MPI. */
   read(): { operation: string; for_ms: number; bytes: number } | null {
     const [operation = 0, sinceMs = 0, bytes = 0] = this.#facts;
     if (operation === 0) return null;
@@ -94,7 +93,7 @@ export class WaitingCell {
 
 export const allowedMs = (bytes: number): number => bytes / mpiLimits.slowBytesPerMs;
 
-/** Frames that can be given away: a small one is often part of something larger. */
+/** Prepares frames for transfer to another thread, copying those that are views of a larger buffer. */
 export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const alone = frames.map(ownedBytes);
   const buffers = new Set(alone.map(({ buffer }) => buffer));
@@ -102,8 +101,9 @@ export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBu
 }
 
 /**
- * The same for frames that are the very arrays of a user, who may go on with them. Only copies of very
- * large ones are given away: from then on, loops over any typed array are slower under node 20 and 22.
+ * Like `givenAway`, but for a user's own arrays, which must remain usable. Only very large frames are
+ * copied and then transferred, because in Node 20 and 22 the first transfer slows down all loops over typed
+ * arrays.
  */
 export function copiedOut(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const isLarge = ({ byteLength }: Uint8Array) => byteLength > mpiLimits.clonedBytes;

@@ -1,5 +1,5 @@
-// Several teams that one launcher has started, and processes that are of none. MPI starts and ends for all of
-// them together, so that each has to join, also who only watches.
+// Supports several teams under one launcher, along with processes that belong to no team. MPI is
+// initialized and finalized collectively, so every process must take part.
 import type { Worker } from "node:worker_threads";
 import type { Security } from "@acme/comm";
 import type { Serialized } from "@acme/protocol";
@@ -12,26 +12,26 @@ import { type FromThread, type ToThread, WaitingCell } from "./thread-messages.j
 
 export interface WorldMember {
   readonly launcher: Launcher;
-  /** Which team this process is of, from 0 on. */
+  /** The index of this process's team, starting at 0. */
   readonly team: number;
-  /** Members of each team. */
+  /** Number of members per team. */
   readonly ranks: number;
   readonly isFirst: boolean;
   readonly scheduler: string;
   readonly security: Security | undefined;
-  /** Address or name of this machine's network. */
+  /** The host to listen on. If null, the address that routes to the scheduler is used. */
   readonly host: string | null;
-  /** MPI does not start, or the team is to be ended. */
+  /** Called if MPI fails to start or the team must shut down. */
   readonly onFailed: (message: string) => void;
 }
 
 const startedBy = { openmpi: "mpirun", pmi: "mpiexec", slurm: "srun" } as const;
 
-/** Makes this process a member of a team, until the scheduler closes its worker; it does not go on. */
+/** Makes this process a member of a team. The process exits when the scheduler closes the team's worker. */
 export async function joinWorld(member: WorldMember): Promise<void> {
   const { launcher, team, ranks, scheduler, security, host, onFailed } = member;
   const name = `team-${team}`;
-  // Before the first member removes the launcher's variables.
+  // Read this before the first member removes the launcher's variables.
   const ofLauncher = dataOf(launcher);
   const first = member.isFirst
     ? await FirstMember.start({
@@ -59,12 +59,12 @@ export async function joinWorld(member: WorldMember): Promise<void> {
   new Member({ data, security, onFailed });
 }
 
-/** Joins in what MPI does with all processes, and no team. */
+/** A process that takes part in MPI's collective setup and shutdown, but belongs to no team. */
 export class NonMember {
   readonly #thread: Worker;
   readonly #left: Promise<void>;
 
-  /** @param onFailed - MPI does not start here */
+  /** @param onFailed - called if MPI fails to start in this process */
   constructor(launcher: Launcher, onFailed: (message: string) => void) {
     const waiting = new WaitingCell().memory;
     const nothing = { team: null, address: null, cluster: { address: "" } };
@@ -79,7 +79,7 @@ export class NonMember {
     this.#thread.unref();
   }
 
-  /** Returns when all members of all teams leave too, or do not. */
+  /** Finalizes MPI. Resolves once all other processes have done so too, or after a timeout. */
   async leave(): Promise<void> {
     this.#thread.postMessage({ type: "leave" } satisfies ToThread);
     let timer: NodeJS.Timeout | undefined;
