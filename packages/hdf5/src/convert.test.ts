@@ -19,7 +19,7 @@ const DTYPES = [
   "bool",
 ];
 
-test.each(DTYPES)("0 and 1 go from %s to every type and back", (from) => {
+test.each(DTYPES)("0 and 1 convert from %s to every type and back", (from) => {
   const array = asArray([0, 1, 1, 0, 1], { dtype: from });
   for (const to of DTYPES) expect(convert(convert(array, to), from)).toEqual(array);
 });

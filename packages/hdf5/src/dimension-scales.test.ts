@@ -51,7 +51,7 @@ result = [names(f["values"]), names(f["view"]), f["inputs/gain"][()].tolist(),
   ]);
 });
 
-test("a dimension that is nowhere is refused, and so are texts that are to be repeated", () => {
+test("unknown dimensions and repeated strings are rejected", () => {
   const tree = file({ members: { x: dataset([1], { dimensions: ["call"] }) } });
   expect(() => encodeFile(tree)).toThrow('/x: there is no dimension "call"');
   const texts = file({ members: { x: repeatedDataset("ab", [3], { dtype: "S2" }) } });

@@ -194,7 +194,7 @@ test("arrays are passed on by reference", () => {
   expect(parts.some((part) => part.buffer === data.buffer)).toBe(true);
 });
 
-test("only files that need HDF5 1.10 say so", () => {
+test("only files that need HDF5 1.10 declare that version", () => {
   const versionOf = (gzip: number) =>
     Buffer.concat(encodeFile(file({ members: { x: dataset([1, 2], { gzip }) } })))[8];
   expect(versionOf(0)).toBe(2);
@@ -217,7 +217,7 @@ test.each<[string, string, Record<string, Member>]>([
     { x: dataset(1, { attributes: { big: new Float64Array(8200) } }) },
   ],
   ["a link that fills a message", "message-too-large", { x: softLink("x".repeat(65_530)) }],
-])("%s is refused with its place in the file", (_, code, members) => {
+])("%s is rejected with its path in the file", (_, code, members) => {
   const tree = file({ members: { outer: group({ members }) } });
   expect(() => encodeFile(tree)).toThrow(
     expect.objectContaining({

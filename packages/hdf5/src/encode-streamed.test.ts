@@ -13,7 +13,7 @@ async function* rows(count: number) {
 const streamed = (made: number) =>
   streamedDataset({ shape: [5, 2], dtype: "float64", blocks: () => rows(made) });
 
-test("a streamed array reads as one that was there", async (context) => {
+test("a streamed array reads like an ordinary array", async (context) => {
   const folder = temporaryFolder();
   const data = Float64Array.from({ length: 10 }, (_, k) => (k % 2 === 0 ? k / 2 : -(k - 1) / 2));
   const there = dataset({ data, shape: [5, 2] });

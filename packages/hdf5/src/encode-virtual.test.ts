@@ -171,7 +171,7 @@ test("stacking along the last dimension, scalars into slots, part of a source", 
   expect(readViewWithH5py(context, scalars)).toMatchObject({ data: [7, 8] });
 });
 
-test("a percent sign in a source name is itself", async (context) => {
+test("a percent sign in a source name is literal", async (context) => {
   const folder = temporaryFolder();
   const name = "100%b%%_é.h5";
   await writeFile(join(folder, name), file({ members: { "a%b": dataset([5, 6]) } }));

@@ -42,7 +42,7 @@ async function copied(range: FileRange, kernelCalls: number, checksums = false) 
   return pieces;
 }
 
-test("the kernel gets whole blocks by themselves", async () => {
+test("whole blocks are passed to the kernel separately", async () => {
   const expected = process.platform === "linux" ? [3996, 121 * 4096, 388] : [0];
   expect(await copied(source(), 10)).toEqual(expected);
 });
@@ -55,7 +55,7 @@ test("a file with a checksum is copied through a buffer", async () => {
   expect(await copied(source(), 10, true)).toEqual([]);
 });
 
-test("a source that was cut publishes nothing", async () => {
+test("a truncated source publishes nothing", async () => {
   const range = { ...source(), at: 200_000 };
   const array = streamedDataset({ shape: [range.length], dtype: "uint8", blocks: () => [range] });
   const folder = temporaryFolder();
@@ -65,7 +65,7 @@ test("a source that was cut publishes nothing", async () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("large arrays begin at a block, or as far into one as their copy will", async () => {
+test("large arrays are block-aligned, or offset to match their later copy", async () => {
   const path = join(temporaryFolder(), "f.h5");
   const members = {
     plain: dataset(bytes),

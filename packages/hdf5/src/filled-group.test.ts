@@ -22,7 +22,7 @@ const filled = (template: GroupNode, i: number) =>
     ...[BigInt64Array.of(BigInt(i)), undefined, `call ${i}`],
   ]);
 
-test("a group made by a template reads as any other", async (context) => {
+test("a group from a template reads like an ordinary group", async (context) => {
   const template = one(0);
   const indexes = Array.from({ length: 300 }, (_, i) => i);
   const [plain, quick] = ["plain.h5", "quick.h5"].map((name) => join(temporaryFolder(), name));
@@ -37,7 +37,7 @@ result = [f["comp_299/numbers"][1], f["comp_17"].attrs["note"], f["comp_17/inner
   expect(runH5py(context, code)).toEqual([598, "call 17", 2]);
 });
 
-test("what does not fit into a template is refused", async () => {
+test("values that do not fit the template are rejected", async () => {
   const path = join(temporaryFolder(), "f.h5");
   const write = (template: GroupNode, ...values: Float64Array[]) =>
     writeFile(path, file({ members: { x: filledGroup(template, values) } }));

@@ -14,7 +14,7 @@ test("every half survives the round trip", () => {
   expect(numberToFloat16(NaN)).toBe(0x7e00);
 });
 
-test("between two halves the nearer wins, in the middle the even one", () => {
+test("rounds to the nearest half-precision value, with ties to even", () => {
   for (let bits = 0; bits < 0x7c00; bits++) {
     const low = float16ToNumber(bits);
     const high = bits === 0x7bff ? 65536 : float16ToNumber(bits + 1);

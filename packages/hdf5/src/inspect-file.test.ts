@@ -7,7 +7,7 @@ import { dataset, externalLink, file, inspectFile, type Member, publishFile } fr
 
 const path = () => join(temporaryFolder(), "f.h5");
 
-test("names, shapes, places and attributes come back", async () => {
+test("reads back names, shapes, locations and attributes", async () => {
   const at = path();
   const data = Float64Array.of(1, 2, 3, 4, 5, 6);
   const members = {
@@ -45,7 +45,7 @@ test("a group with thousands of members comes back whole, in order", async () =>
   expect(found?.datasets.every(({ shape }, i) => shape[0] === i % 5)).toBe(true);
 });
 
-test("what is missing, cut or damaged is nothing", async () => {
+test("a missing, truncated or damaged file yields undefined", async () => {
   const at = path();
   expect(await inspectFile(at)).toBeUndefined();
   const { bytes } = await publishFile(at, file({ members: { x: dataset([1, 2, 3]) } }));

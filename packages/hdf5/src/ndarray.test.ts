@@ -66,7 +66,7 @@ test.each([
   [[Float64Array.of(1), Int8Array.of(1)]],
   [[Float64Array.of(1), 1]],
   [[[Float64Array.of(1)], []]],
-])("rows of several kinds are no matrix (%#)", (rows) => {
+])("rows of different kinds are rejected (%#)", (rows) => {
   expect(() => asArray(rows)).toThrow(expect.objectContaining({ code: "ragged-array" }));
 });
 

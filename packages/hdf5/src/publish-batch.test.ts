@@ -37,7 +37,7 @@ test.each([{ syncs: true }, { syncs: false }, { syncsFolders: false }])(
   },
 );
 
-test("a file that is there already stays, and is the one described", async () => {
+test("an existing file is kept and described", async () => {
   const folder = temporaryFolder();
   const paths = [0, 1].map((i) => join(folder, `f_${i}.h5`));
   writeFileSync(paths[0] as string, "theirs");
@@ -49,7 +49,7 @@ test("a file that is there already stays, and is the one described", async () =>
   expect(readdirSync(folder)).toEqual(["f_0.h5", "f_1.h5"]);
 });
 
-test("one that cannot be written, or named, harms no other", async () => {
+test("a file that cannot be written or named does not affect the others", async () => {
   const folder = temporaryFolder();
   const batch = new PublishBatch();
   await batch.add(join(folder, "f_0.h5"), tree(0));

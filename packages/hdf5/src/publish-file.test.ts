@@ -31,7 +31,7 @@ test("a published file is whole, alone in its folder, and described exactly", as
   expect(await isCompleteFile(path)).toBe(true);
 });
 
-test("a file is written at once, but named only after what has to come first", async () => {
+test("a file is written at once, but named only when `after` resolves", async () => {
   const folder = temporaryFolder();
   const path = join(folder, "f_0.h5");
   const after = (async () => {
@@ -42,7 +42,7 @@ test("a file is written at once, but named only after what has to come first", a
   expect(await publishFile(path, tree(1), { after })).toMatchObject({ published: true });
 });
 
-test("nothing is published if what has to come first fails", async () => {
+test("nothing is published if `after` rejects", async () => {
   const folder = temporaryFolder();
   const error = failing("EIO");
   const after = Promise.reject(error);
@@ -170,7 +170,7 @@ test("any other failure to link leaves nothing behind", async () => {
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("a stale temporary file of the same name is passed by, not touched", async () => {
+test("a stale temporary file of the same name is left untouched", async () => {
   const folder = temporaryFolder();
   const stale = `.f_0.h5.${hostname()}.${process.pid}.7.tmp`;
   writeFileSync(join(folder, stale), "stale");

@@ -8,7 +8,7 @@ const host = "node7";
 const result = (data: Float64Array | Int32Array, task: bigint) =>
   file({ members: { result_0: dataset(data) }, attributes: { task_id: task, host } });
 
-test("a filled pattern is what encoding gives, again and again", () => {
+test("a filled stencil always equals the encoded file", () => {
   const stencil = new Stencil(result(new Float64Array(3), 0n));
   for (const [i, x] of [0.5, Number.NaN, -1e300].entries()) {
     const data = Float64Array.of(x, i, 2);
@@ -17,7 +17,7 @@ test("a filled pattern is what encoding gives, again and again", () => {
   }
 });
 
-test("arrays and attributes at every level have their places, in the order of the tree", () => {
+test("arrays and attributes at every level are filled in tree order", () => {
   const tree = (from: number) => {
     const at = (i: number) => from + i;
     const attributes = (i: number): Attributes => ({ unit: "mV", gain: at(i), span: [at(i), 1] });
@@ -36,7 +36,7 @@ test("arrays and attributes at every level have their places, in the order of th
   expect(Buffer.from(filled)).toEqual(Buffer.concat(encodeFile(tree(7))));
 });
 
-test("what does not fit is refused", () => {
+test("values that do not fit are rejected", () => {
   const stencil = new Stencil(result(new Float64Array(3), 0n));
   const task = BigInt64Array.of(1n);
   expect(() => stencil.fill([task])).toThrow("1 arrays were given where the pattern has 2");

@@ -24,7 +24,7 @@ test("errors are named by their errno", () => {
   expect([quota, stale].map(files.isGone)).toEqual([false, true]);
 });
 
-test("what is missing is empty, and cleaning up follows no link", async () => {
+test("missing paths count as empty, and cleanup does not follow links", async () => {
   const root = mkdtempSync(join(tmpdir(), "acme-files-"));
   const missing = join(root, "no", "such");
   expect([files.statNow(missing), files.readTextNow(missing)]).toEqual([undefined, undefined]);

@@ -18,7 +18,7 @@ function recorded(level: string) {
   return { logger, lines, made: () => made };
 }
 
-it("makes the logger for the first line that is wanted, once", () => {
+it("creates the logger once, for the first enabled message", () => {
   const { logger, lines, made } = recorded("warn");
   logger.debug("no");
   logger.info({ a: 1 }, "no");
@@ -32,13 +32,13 @@ it("makes the logger for the first line that is wanted, once", () => {
   ]);
 });
 
-it("makes none when silent", () => {
+it("creates no logger when silent", () => {
   const { logger, made } = recorded("silent");
   logger.fatal("no");
   expect(made()).toBe(0);
 });
 
-it("writes plainly while none can be made, and tries again", () => {
+it("writes plain text while the logger cannot be created, and retries", () => {
   // In a process of its own, whose standard error can be read.
   const bundle = new URL("../dist/bundle/index.js", import.meta.url);
   const program = `

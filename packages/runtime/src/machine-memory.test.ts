@@ -31,7 +31,7 @@ it("finds the limit of a SLURM job above the cgroup of its task, in version 2", 
   expect(limit).toBe(200_000_000);
 });
 
-it("and in version 1, beside a tree of version 2 without memory", () => {
+it("finds the limit in version 1, beside a version 2 tree without memory", () => {
   const job = "slurm/uid_1000/job_7";
   const limit = limitWith({
     "proc/self/cgroup": `5:cpu,cpuacct:/\n4:memory:/${job}/step_batch/task_0\n0::/`,
@@ -42,7 +42,7 @@ it("and in version 1, beside a tree of version 2 without memory", () => {
   expect(limit).toBe(200_000_000);
 });
 
-it("finds that of a container, which has only its own part of the tree", () => {
+it("finds the limit of a container, which mounts only a subtree", () => {
   const limit = limitWith({
     "proc/self/cgroup": "4:memory:/docker/abc",
     "proc/self/mountinfo": v1("/docker/abc"),

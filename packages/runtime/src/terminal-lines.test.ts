@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { textLine } from "./terminal-lines.js";
 
-it("tells who says what, and how bad it is", () => {
+it("shows the name, level and message", () => {
   const line = JSON.stringify({ level: 40, time: 1, name: "local-0", msg: "memory runs low" });
   expect(textLine(line)).toBe("acme local-0 warning: memory runs low\n");
 });
@@ -13,6 +13,6 @@ it("puts the stack of an error below", () => {
   expect(textLine(line)).toBe("acme scheduler error: x\nError: x\n    at f (file.ts:1:2)\n");
 });
 
-it("passes on what is no JSON", () => {
+it("passes non-JSON lines through", () => {
   expect(textLine("plain text\n")).toBe("plain text\n");
 });

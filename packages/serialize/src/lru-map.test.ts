@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { LruMap } from "./lru-map.js";
 
-it("drops the heavy entries that were used longest ago, and never the one that is weighed", () => {
+it("evicts the least recently used large entries, but never the one being weighed", () => {
   const map = new LruMap<string, number>(10, 100);
   const put = (key: string, bytes: number) => {
     map.set(key, bytes);

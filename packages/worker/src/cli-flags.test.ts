@@ -42,7 +42,7 @@ it.each([
   expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} .*not supported`));
 });
 
-it("accepts what asks for nothing, and the line that dask-jobqueue writes", () => {
+it("accepts no-op flags, and the command line of dask-jobqueue", () => {
   parse("--no-dashboard", "--no-lifetime-restart", "--nanny");
   const line =
     "tcp://127.0.0.1:43443 --name dummy-name --nthreads 2 --memory-limit 5.59GiB --nworkers 4 " +
@@ -83,7 +83,7 @@ it.each([
   expect(() => parse(...args)).toThrow(/--nthreads/);
 });
 
-it("refuses what contradicts itself, as dask does", () => {
+it("rejects contradictory flags, as Dask does", () => {
   expect(() => workers("--nworkers", "2", "--no-nanny")).toThrow(/--no-nanny/);
   expect(() => workers("--contact-address", "tcp://x:1")).toThrow(/--contact-address needs/);
   const listen = ["--listen-address", "tcp://0.0.0.0:9000"];
@@ -104,7 +104,7 @@ it("shares the machine out by dask's rules", () => {
   expect(shape("--memory-limit", "1TB")).toEqual([[8, 16 * GiB]]);
 });
 
-it("deals ranges of ports out so that nobody wants another's", () => {
+it("divides port ranges without overlaps", () => {
   const two = workers("--nworkers", "2", "--worker-port", "3000:3003", "--nanny-port", "3003:3006");
   const at = (ports: number[]) => ports.map((port) => `tcp://127.0.0.1:${port}`);
   expect(two.map(({ worker }) => worker.listen)).toEqual([at([3000, 3002]), at([3001, 3003])]);
@@ -112,7 +112,7 @@ it("deals ranges of ports out so that nobody wants another's", () => {
   expect(() => workers("--nworkers", "2", "--worker-port", "3000")).toThrow(/^--worker-port 3000/);
 });
 
-it("does not hide on 127.0.0.1 from a scheduler elsewhere", () => {
+it("refuses to listen on 127.0.0.1 for a remote scheduler", () => {
   const far = (...args: string[]) =>
     workersOf(parse(...args), { address: "tls://192.0.2.1:8786", security: undefined }, here);
   expect(far).toThrow(/another machine \(192\.0\.2\.1\).*--host or --interface/);

@@ -39,7 +39,7 @@ const map = {
   ],
 };
 
-it("numbers failures from the first on, also where older ones are not kept", () => {
+it("numbers failures from the start, even if older ones were dropped", () => {
   const tasks = { count: 12, failures: [failure(9), failure(8)] };
   const all = incidentsOf(tasks, [map]);
   expect(all.map(({ number, name }) => [number, name])).toEqual([
@@ -51,7 +51,7 @@ it("numbers failures from the first on, also where older ones are not kept", () 
   expect(failedIn(tasks, [map])).toEqual({ tasks: 12, calls: 37 });
 });
 
-it("takes errors for one kind that differ in numbers, paths and names in quotes", () => {
+it("groups errors that differ only in numbers, paths and quoted names", () => {
   const odd = failure(5, { error: "KeyError: x" });
   const tasks = { count: 3, failures: [odd, failure(2), failure(1)] };
   const kinds = kindsOf(incidentsOf(tasks, [map]), [map]);
@@ -63,7 +63,7 @@ it("takes errors for one kind that differ in numbers, paths and names in quotes"
   ]);
 });
 
-it("tells messages apart that Python puts in quotes", () => {
+it("distinguishes messages that Python puts in quotes", () => {
   const errors = [
     "ValueError('row 1 is bad')",
     "ValueError('no rows')",

@@ -20,7 +20,7 @@ function tree(leaves: number) {
   return { count, edges };
 }
 
-it("puts what needs others to their right, and boxes beside each other", () => {
+it("places dependents to the right of their dependencies, without overlaps", () => {
   const { count, edges } = tree(64);
   const lonely = 40;
   const drawing = layOut(count + lonely, edges, rules);
@@ -45,7 +45,7 @@ it("gives a thousand tasks without inputs the shape of the page, not one column"
   expect(width / height).toBeLessThan(4);
 });
 
-it("puts what each of many needs of many others in columns, and soon", () => {
+it("lays out all-to-all dependencies in columns, quickly", () => {
   const row = Array.from({ length: 100 }, (_, i) => i);
   const edges = [
     ...row.flatMap((from) => row.map((to): Edge => [from, 100 + to, 1])),
@@ -61,7 +61,7 @@ it("puts what each of many needs of many others in columns, and soon", () => {
   expect(ways.every(({ length }) => length > 1)).toBe(true);
 });
 
-it("draws functions that need each other or themselves", () => {
+it("draws cycles and self-loops between functions", () => {
   const edges: Edge[] = [
     [0, 1, 5],
     [1, 0, 5],
@@ -72,7 +72,7 @@ it("draws functions that need each other or themselves", () => {
   expect(ways.map(({ length }) => length > 1)).toEqual([true, true, false]);
 });
 
-it("finds all that a node needs and all that needs it, not what these need besides", () => {
+it("finds a node's dependencies and dependents, but not their other relatives", () => {
   const edges: Edge[] = [
     [0, 2, 1],
     [1, 2, 1],

@@ -27,7 +27,7 @@ it("counts each task once", () => {
   expect(done + running + waiting + failed).toBe(all);
 });
 
-it("shares the threads at work among functions", () => {
+it("divides busy threads among functions", () => {
   const shares = functionProgress(status).map(({ running, waiting }) => [running, waiting]);
   expect(shares).toEqual([
     [6, 13],
@@ -37,7 +37,7 @@ it("shares the threads at work among functions", () => {
   expect(idle.map(({ running }) => running)).toEqual([0, 0]);
 });
 
-it("knows no speed from one answer, or from those of two schedulers", () => {
+it("computes no speed from one response, or across two schedulers", () => {
   const before = { ...status, atMs: 3000, ended: { finished: 90, erred: 3 } };
   expect(speed(before, status)).toBe(5);
   expect(speed(status, status)).toBeNull();

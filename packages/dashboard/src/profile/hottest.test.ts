@@ -7,7 +7,7 @@ const call = (name: string, value: number, children: ProfileNode[] = []): Profil
   return { name, file: "/x/a.ts", line: 7, value, children };
 };
 
-it("adds up calls from everywhere, and counts a function within itself once", () => {
+it("sums calls from all callers, and counts recursive calls once", () => {
   const walk = call("walk", 60, [call("walk", 50, [call("read", 20)]), call("read", 5)]);
   const root = { name: "", file: "", line: 0, value: 100, children: [walk, call("read", 40)] };
   const place = "a.ts:7";
@@ -17,7 +17,7 @@ it("adds up calls from everywhere, and counts a function within itself once", ()
   ]);
 });
 
-it("names places without folders, and none where there is no file", () => {
+it("formats locations without folders, and as empty without a file", () => {
   expect(placeOf({ file: "C:\\x\\a.ts", line: 0 })).toBe("a.ts");
   expect(placeOf({ file: "", line: 3 })).toBe("");
 });

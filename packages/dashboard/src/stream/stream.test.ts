@@ -51,7 +51,7 @@ function barsOf(rest: Partial<Timeline>) {
   return bars;
 }
 
-it("keeps what it knows, and asks for the part that still grows", async () => {
+it("keeps received parts, and requests the part that is still growing", async () => {
   const asked: unknown[] = [];
   const answers = [
     answer({ parts: [part(0, [{ startMs: 10, durationMs: 5 }])] }),
@@ -88,7 +88,7 @@ it("gives each thread a row while there is room, then groups of workers", () => 
   expect(arrange(lanes(800), 350, new Set(["w3"])).rows).toHaveLength(2);
 });
 
-it("follows the present until somebody looks elsewhere", () => {
+it("follows the current time until the user pans away", () => {
   const run = { fromMs: 0, toMs: 3_600_000, recentMs: 3_500_000 };
   expect(windowOf(recentView, run)).toEqual({ fromMs: 3_500_000, toMs: 3_600_000 });
   expect(windowOf(wholeRun, run)).toEqual({ fromMs: 0, toMs: 3_600_000 });
@@ -129,7 +129,7 @@ function paint(bars: StreamBars, lanes: TimelineLane[], width: number) {
   return { columns, joined, height };
 }
 
-it("shows what is narrower than a pixel by its share, and failures always", () => {
+it("draws sub-pixel bars by their share, and always draws failures", () => {
   const bars = barsOf({
     parts: [
       part(0, [
@@ -150,7 +150,7 @@ it("shows what is narrower than a pixel by its share, and failures always", () =
   expect(joined).toBe(3);
 });
 
-it("fills the row of many workers as far as their threads work", () => {
+it("fills a grouped row by its share of busy threads", () => {
   const lanes = Array.from({ length: 12 }, (_, i) => ({ worker: `w${i}`, thread: 0 }));
   const at = (lane: number) => ({ startMs: 0, durationMs: 100, lane });
   const { columns, height } = paint(

@@ -104,7 +104,7 @@ describe("row 44: at a prompt", () => {
     "",
   ];
 
-  test("functions and globals of the user go by value", async () => {
+  test("the user's functions and globals are sent by value", async () => {
     const answers = join(world.root, "prompt.json");
     const prompt = spawn(process.execPath, ["-i"], {
       cwd: world.root,
@@ -138,7 +138,7 @@ describe.each<Loader>(["plain", "tsx", "esm", "commonjs"])(
     });
     const codes = (loaded: Answers<LoadedCase>) => names.map((name) => loaded[name]?.thrown?.code);
 
-    test("changed: refused, however functions go", async () => {
+    test("changed: rejected, however functions are sent", async () => {
       appendFileSync(world.file(loader, "exported"), "\n// edited\n");
       const loaded = await world.load(packed, caseArguments);
       const mismatch = "MODULE_MISMATCH";
@@ -208,7 +208,7 @@ export const cases = { "57 reference": () => task };
   });
 });
 
-test("row 60: under the permission model only named functions and globals go", async () => {
+test("row 60: the permission model allows only named functions and globals", async () => {
   const current = process.allowedNodeEnvironmentFlags.has("--permission");
   const flags = [
     current ? "--permission" : "--experimental-permission",

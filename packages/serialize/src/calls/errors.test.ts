@@ -28,7 +28,7 @@ test("other classes become a RemoteError under their own name", () => {
   expect(back.stack).toContain("errors.test.ts");
 });
 
-test("as values they keep a class of their own, whichever it extends", async () => {
+test("errors sent as values keep their custom class, whatever it extends", async () => {
   for (const Base of [Error, RangeError, TypeError, SyntaxError]) {
     class BadInput extends Base {
       readonly row = 7;
@@ -40,14 +40,14 @@ test("as values they keep a class of their own, whichever it extends", async () 
   }
 });
 
-test("errors of errors", () => {
+test("nested errors", () => {
   const back = trip(new AggregateError([new SyntaxError("a"), "b"], "all")) as AggregateError;
   expect(back).toBeInstanceOf(AggregateError);
   expect(back.errors[0]).toBeInstanceOf(SyntaxError);
   expect(back.errors[1]).toBe("b");
 });
 
-test("what cannot travel becomes text", () => {
+test("unserializable properties become text", () => {
   const error = Object.assign(new Error("bad"), {
     run: () => 1,
     later: Promise.resolve(),
@@ -79,7 +79,7 @@ test("never throws, whatever was thrown", () => {
   expect(trip("text")).toMatchObject({ cause: "text", message: expect.stringContaining("'text'") });
 });
 
-test("refuses what no encoder made with one kind of error, and goes on", async () => {
+test("rejects malformed input with one kind of error, and keeps working", async () => {
   const sound = encodeError(new RangeError("far")).frames;
   const [document] = (await encodeValue({ when: new Date(0), bytes: new Uint8Array(5_000) }))
     .frames;

@@ -26,7 +26,7 @@ class Secret {
 const sent = async (value: unknown, snapshot: Snapshot) =>
   (await decodeValue((await encodeValue(value, { snapshot })).frames)) as never;
 
-test("changes of nested data, buffers and instances come too late", async () => {
+test("later changes to nested data, buffers and instances have no effect", async () => {
   const shared = { deep: [1, { x: 1 }] as [number, { x: number }] };
   const value = {
     shared,
@@ -68,7 +68,7 @@ test("changes of nested data, buffers and instances come too late", async () => 
   expect(taken.sparse).toMatchObject({ length: 3, note: "n" });
 });
 
-test("functions travel with what they had captured, also those inside of values", async () => {
+test("functions keep their captured values, also when nested in data", async () => {
   let factor = 2;
   const settings = { offset: 1 };
   const scale = (x: number) => x * factor;
@@ -82,7 +82,7 @@ test("functions travel with what they had captured, also those inside of values"
   expect(options.f(3)).toBe(400);
 });
 
-test("an instance with private state is taken apart at once, where its class says how", async () => {
+test("an instance with a custom encoding is encoded immediately", async () => {
   registerClass(Secret, {
     encode: (secret) => secret.reveal(),
     decode: (x: number) => new Secret(x),
@@ -104,7 +104,7 @@ test("overlapping windows of a signal are not copied one by one", () => {
   expect(new Set(taken.map(({ buffer }) => buffer)).size).toBeLessThan(5);
 });
 
-test("what cannot be copied is left to those who send it", () => {
+test("values that cannot be copied are left to the encoder", () => {
   const promise = Promise.resolve(1);
   const throwing = {
     get field() {

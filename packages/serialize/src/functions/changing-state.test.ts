@@ -16,7 +16,7 @@ test("classes arrive as they are now, and stay the same class", async () => {
   });
 });
 
-test("functions go on sharing variables, prototypes and settings", async () => {
+test("functions keep sharing variables, prototypes and settings", async () => {
   const results = await runFixture("sharing.mjs");
   expect(Object.keys(results)).toHaveLength(9);
   for (const { here, away } of Object.values(results) as { here?: unknown; away?: unknown }[]) {

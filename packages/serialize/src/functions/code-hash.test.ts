@@ -12,7 +12,7 @@ vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
 const hashOf = async (fn: (x: number) => unknown) => codeHash((await packFunction(fn)).frames);
 
-test("the place of a function is no part of what it does", async () => {
+test("the hash ignores a function's position", async () => {
   const offset = { by: 1 };
   const [here] = [(x: number) => x + offset.by];
 
@@ -22,7 +22,7 @@ test("the place of a function is no part of what it does", async () => {
   expect(await hashOf(here as never)).toBe(await hashOf(there as never));
 });
 
-test("nor is the place of a class that it uses", async () => {
+test("the hash ignores the position of a class that the function uses", async () => {
   const classes = [
     class Scale {},
 
@@ -32,7 +32,7 @@ test("nor is the place of a class that it uses", async () => {
   expect(await hashOf(here as never)).toBe(await hashOf(there as never));
 });
 
-test("its text and what it captures are", async () => {
+test("the hash covers a function's source and captured values", async () => {
   const offset = { by: 1 };
   const add = (x: number) => x + offset.by;
   const before = await hashOf(add);
@@ -42,7 +42,7 @@ test("its text and what it captures are", async () => {
   expect(new Set([before, after, await hashOf(subtract as never)]).size).toBe(3);
 });
 
-test("what is no packed function is refused", () => {
+test("frames that are not a packed function are rejected", () => {
   expect(() => codeHash([])).toThrow("it has no frames");
 });
 
@@ -97,7 +97,7 @@ beforeAll(() => {
   before = hashes();
 });
 
-test("modules that it imports are, those that they import too, and versions of packages", () => {
+test("the hash covers transitive imports and package versions", () => {
   const users = ["closure", "fit"];
   expect(changedBy("helper.mjs", `${files["helper.mjs"]} // edited`)).toEqual(users);
   expect(changedBy("deep/two.cjs", "module.exports = 3;")).toEqual(users);

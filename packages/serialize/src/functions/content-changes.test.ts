@@ -78,7 +78,7 @@ test.each<[string, (i: number, x: number) => unknown, string]>([
       }),
     "array 'list'",
   ],
-])("told: %s", async (_, fn, what) => {
+])("reported: %s", async (_, fn, what) => {
   expect(await toldOf(fn)).toEqual([what]);
 });
 
@@ -137,6 +137,6 @@ test.each<[string, (i: number, x: number) => unknown]>([
   ],
   ["a method of its own", (_, x) => logger.add(x)],
   ["only reading", (i) => list.length + image.subarray(i).length + [...seen].length],
-])("not told: %s", async (_, fn) => {
+])("not reported: %s", async (_, fn) => {
   expect(await toldOf(fn)).toEqual([]);
 });

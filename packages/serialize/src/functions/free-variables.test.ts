@@ -102,7 +102,7 @@ function standsAlone(text: string): boolean {
   );
 }
 
-test("what else a text reveals", () => {
+test("detects other uses of the surrounding code", () => {
   const look = (text: string, strict = true) => {
     const parsed = parseFunctionText(text);
     if (parsed === undefined) throw new Error(text);

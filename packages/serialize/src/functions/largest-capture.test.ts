@@ -11,7 +11,7 @@ it("names the function and the variable when it refuses", async () => {
   );
 });
 
-it("finds data inside collections, and in functions that are taken along", async () => {
+it("finds data inside collections and captured functions", async () => {
   const names = Array.from({ length: 1000 }, (_, i) => `name ${i}`);
   const atlas = { regions: new Map([["left", ["x".repeat(2 ** 21)]]]) };
   const region = (name: string) => atlas.regions.get(name);

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { runFixture } from "./fixtures/run.js";
 
-test("a remark on variables and fields that were changed; none on caches and counters", async () => {
+test("warns about changed variables and fields, but not caches and counters", async () => {
   expect(await runFixture("changed-state.mjs")).toEqual({
     unchanged: { use: [] },
     changed: {

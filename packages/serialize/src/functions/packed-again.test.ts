@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { runFixture } from "./fixtures/run.js";
 
-test("errors name the same line after each journey", async () => {
+test("errors name the same line after each round trip", async () => {
   const lines = await runFixture("packed-again.mjs");
   expect(lines).toEqual({ 0: [9, 9, 9, 9], 1: [12, 12, 12, 12] });
 });

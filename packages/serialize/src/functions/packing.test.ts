@@ -42,7 +42,7 @@ test("import() and imports of transformed modules", async () => {
   expect(named()).toEqual(["pkg", "function"]);
 });
 
-test("the helper that the runner puts in for `using` goes with the function", async () => {
+test("the runner's helper for `using` is sent with the function", async () => {
   const disposes = await trip(async () => {
     const events: string[] = [];
     {
@@ -54,7 +54,7 @@ test("the helper that the runner puts in for `using` goes with the function", as
   expect(await disposes()).toEqual(["used", "disposed"]);
 });
 
-test("an instance of an importable class goes with a reference to it", async () => {
+test("an instance of an importable class refers to that class", async () => {
   const { frames } = await encodeValue([new Importable(3), new Importable(4)]);
   const [first, second] = (await decodeValue(frames)) as Importable[];
   expect(first?.next().value).toBe(4);
@@ -62,7 +62,7 @@ test("an instance of an importable class goes with a reference to it", async () 
   expect(Buffer.from(frames[0] ?? []).toString("latin1")).not.toContain("this.value");
 });
 
-test("remarks are made about the task, not about methods it calls", async () => {
+test("warnings concern the task, not the methods that it calls", async () => {
   function Old(this: { v: number }, v: number) {
     this.v = v;
   }
@@ -105,7 +105,7 @@ test("closures of one place that captured nothing are packed once", async () => 
   expect((await packFunction(alike)).hash).not.toBe(first.hash);
 });
 
-test("a place is told of functions of a script alone, and after V8 has dropped bytecode", () => {
+test("locates only functions with a script, also after V8 has dropped bytecode", () => {
   const make = () => () => 0;
   const place = codePlace(make());
   expect(place).toMatch(/^\d+:\d+$/);
@@ -198,7 +198,7 @@ describe("classes by value", () => {
     expect(back.list.top()).toBe(2);
   });
 
-  test("static fields come as they are now, cycles through the class too", async () => {
+  test("static fields have their current values, including cycles", async () => {
     class Node {
       static root: Node | undefined;
       static count = 0;
@@ -212,7 +212,7 @@ describe("classes by value", () => {
     expect(back.Node.root?.kind).toBe(back.Node);
   });
 
-  test("private state travels when the user says how", async () => {
+  test("private state is serialized with a registered encoding", async () => {
     class Secret {
       #value: number;
       constructor(value: number) {
@@ -232,7 +232,7 @@ describe("classes by value", () => {
   });
 });
 
-test("what was packed once is not examined again, unless something can have changed", async () => {
+test("a packed function is examined again only if it may have changed", async () => {
   const pure = (x: number) => x * 2;
   expect(await packFunction(pure)).toBe(await packFunction(pure));
   let state = 1;
@@ -289,7 +289,7 @@ test("errors thrown by a function sent by value name the original line", async (
   expect(stack).toContain(`packing.test.ts:${line}:`);
 });
 
-test("the report tells what would be sent", async () => {
+test("the report describes what would be sent", async () => {
   const data = new Float64Array(10);
   const report = await explainFunction(() => [data.length, offset, resolveSpecifier.name]);
   expect(report).toMatchObject({ kind: "value", warnings: [] });
@@ -308,7 +308,7 @@ test("a large capture draws a warning", async () => {
   expect(warnings[0]?.message).toContain("function 'anonymous' has captured");
 });
 
-test("a function that arrived can be sent on", async () => {
+test("a received function can be forwarded", async () => {
   const list = [1, 2];
   const first = await trip((x: number) => resolveSpecifier("pkg", "") + list.length + x + offset);
   const second = await trip(first);

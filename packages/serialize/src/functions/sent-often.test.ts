@@ -16,7 +16,7 @@ beforeAll(async () => {
   printed = (await runFixture("sent-often.mjs")) as unknown as Printed;
 }, 60_000);
 
-test("it has the values of the moment, however they were changed", () => {
+test("a function is sent with its current values, however they changed", () => {
   expect(Object.keys(printed.results)).toHaveLength(11);
   for (const [name, { here, away, later }] of Object.entries(printed.results)) {
     expect(new Set(here).size, name).toBeGreaterThan(1);
@@ -26,7 +26,7 @@ test("it has the values of the moment, however they were changed", () => {
   }
 });
 
-test("a loop of 200 that never waits asks V8 only at first", () => {
+test("a synchronous loop of 200 sends inspects the function only at first", () => {
   expect(Object.keys(printed.asked)).toEqual(["withHelper", "inline", "bound", "imported"]);
   for (const [name, count] of Object.entries(printed.asked)) {
     expect(count, name).toBeGreaterThan(0);
@@ -34,15 +34,15 @@ test("a loop of 200 that never waits asks V8 only at first", () => {
   }
 });
 
-test("a module that the program changes later is still remarked on", () => {
+test("a later change to a module still causes a warning", () => {
   expect(printed.remarks).toEqual(["CHANGED_MODULE"]);
 });
 
-test("what is said later about how it travels counts at once", () => {
+test("a later change of serialization options applies immediately", () => {
   expect(printed.choice).toEqual({ byValue: 2, hasText: true });
 });
 
-test("V8 need not list all scripts for each function that is made from a text", () => {
+test("V8 need not list all scripts for each generated function", () => {
   expect(printed.generated.made).toEqual(Array.from({ length: 1200 }, (_, i) => i));
   expect(printed.generated.listings).toBe(0);
 });

@@ -105,7 +105,7 @@ test("CommonJS as the TypeScript compiler writes it", async () => {
   });
 });
 
-test("what cannot travel is refused by code, with the way that led to it", async () => {
+test("unserializable values are rejected with a code and a path", async () => {
   const answers = await runFixture("refusals.mjs");
   const codes = Object.fromEntries(
     Object.entries(answers).map(([name, { code, packed, warnings }]) => [

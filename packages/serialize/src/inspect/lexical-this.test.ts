@@ -77,14 +77,14 @@ it.each(Object.keys(new Counter().shapes()))("finds it in %s, which does nothing
   expect(lexicalThis(shape, nodeOf(shape))?.self).toBe(counter);
 });
 
-it("knows fields of a hundred instances apart", () => {
+it("distinguishes the fields of a hundred instances", () => {
   const counters = Array.from({ length: 100 }, () => new Counter());
   const found = counters.map(({ increment }) => lexicalThis(increment, nodeOf(increment))?.self);
   expect(found.every((self, i) => self === counters[i])).toBe(true);
   expect(counters.every(({ count }) => count === 0)).toBe(true);
 });
 
-it("leaves alone what would compute something before it can be stopped", () => {
+it("skips functions that would run code before the first breakpoint", () => {
   const counter = new Counter();
   const make = new Function("return ({ [this.count++]: x }) => x");
   const shape = make.call(counter) as Shape;
@@ -92,7 +92,7 @@ it("leaves alone what would compute something before it can be stopped", () => {
   expect(counter.count).toBe(0);
 });
 
-it("lets the program go on as before", async () => {
+it("leaves the program running normally", async () => {
   const { increment, ...rest } = new Counter();
   expect(lexicalThis(increment, nodeOf(increment))?.self).toMatchObject(rest);
   expect(increment()).toBe(0);

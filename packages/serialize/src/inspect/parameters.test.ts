@@ -28,7 +28,7 @@ test.each([
   expect(names(text)).toEqual(expected);
 });
 
-test("comments around defaults do not matter, what looks like one in a text does not either", () => {
+test("ignores comments around defaults, and comment markers in strings", () => {
   expect(plain("(a = 1 /* one */, b = 'http://x' // here\n, c = `a//b`) => a")).toEqual([
     true,
     true,
@@ -36,12 +36,12 @@ test("comments around defaults do not matter, what looks like one in a text does
   ]);
 });
 
-test("native and bound functions do not tell", () => {
+test("the parameters of native and bound functions are unknown", () => {
   expect(parametersOf(Math.max)).toBeUndefined();
   expect(parametersOf(((x: number) => x).bind(null))).toBeUndefined();
 });
 
-test("plain defaults are told from all others", () => {
+test("primitive defaults are distinguished from other defaults", () => {
   expect(plain("(a = 1, b = -1.5e-3, c = 'x', d = true, e = 0xff, f = 10n, g = `t`) => a")).toEqual(
     Array(7).fill(true),
   );

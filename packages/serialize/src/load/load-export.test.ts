@@ -32,7 +32,7 @@ it("finds functions by relative and absolute paths, URLs and packages", async ()
   expect(await at("./tasks.mjs", "square")).toBe(await at("./tasks.mjs", "square"));
 });
 
-it("says which file, function or package is not there, and what is", async () => {
+it("names the missing file, function or package, and the available exports", async () => {
   await expect(loadExport({ module: "./gone.mjs", export: "f" }, base)).rejects.toMatchObject({
     code: "MODULE_NOT_FOUND",
     message: expect.stringContaining(`${folder}/gone.mjs (looked for from ${folder}/)`),

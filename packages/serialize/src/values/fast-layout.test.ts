@@ -33,7 +33,7 @@ it.each([
   expect(Object.keys(got.model)).toEqual(Object.keys(sent.model));
 });
 
-it("leaves one thing what stands in two places", async () => {
+it("preserves the identity of shared objects", async () => {
   const [model, list] = [parameters("twice"), [0.5, 1.5]];
   const got = await shipped([model, list, model, list]);
   expect(got).toStrictEqual([model, list, model, list]);

@@ -188,7 +188,7 @@ describe("buffers", () => {
     expect(frames[1]?.buffer).toBe(data.buffer);
   });
 
-  test("only the bytes of a view travel, overlapping views share them", async () => {
+  test("only viewed bytes are sent, and overlapping views share them", async () => {
     const memory = new Float64Array(10_000);
     const a = memory.subarray(100, 400);
     const b = memory.subarray(300, 600);
@@ -264,7 +264,7 @@ describe("errors as values", () => {
   });
 });
 
-test("arguments objects and DOM exceptions arrive as what they hold", async () => {
+test("arguments objects and DOM exceptions arrive as their contents", async () => {
   const list = (function (..._: unknown[]) {
     // biome-ignore lint/complexity/noArguments: the object itself is what is tested
     return arguments;
@@ -284,7 +284,7 @@ test("values of another realm", async () => {
   expect(back.map).toBeInstanceOf(Map);
 });
 
-test("what every process has goes by name", async () => {
+test("built-ins are sent by name", async () => {
   const value = { Math, env: process.env, fs, promises: fs.promises, win: path.win32.join };
   const back = await trip(value);
   for (const key of Object.keys(value) as (keyof typeof value)[]) {
@@ -302,7 +302,7 @@ test("subclasses of typed arrays", async () => {
   expect(back.total()).toBe(6.5);
 });
 
-describe("refusals name the way", () => {
+describe("errors include the path", () => {
   const cases: readonly (readonly [string, unknown, string])[] = [
     ["array iterator", [1][Symbol.iterator](), "LIVE_OBJECT"],
     ["detached buffer", detached(), "LIVE_OBJECT"],

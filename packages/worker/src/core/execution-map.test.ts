@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { Random } from "../scenarios/fake-shell.js";
 import { ExecutionMap } from "./execution-map.js";
 
-it("answers as a Map does, in whatever turn executions end", () => {
+it("behaves like a Map, in whatever order executions end", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = new Random(seed);
     const steps = Array.from({ length: 150 }, () => 3 - random.below(4 + (seed % 10)));
@@ -19,7 +19,7 @@ it("answers as a Map does, in whatever turn executions end", () => {
   }
 });
 
-it("refuses an execution that comes out of turn", () => {
+it("rejects an id that is out of order", () => {
   const map = new ExecutionMap();
   map.set(2, {});
   expect(() => map.set(1, {})).toThrow(/numbered as they come/);

@@ -109,7 +109,7 @@ describe("on dask's own scheduler", () => {
   });
 });
 
-it("fails at once on a scheduler of ours, which knows languages", () => {
+it("fails at once on an acme scheduler, which is aware of languages", () => {
   nowMs = 1_000;
   state = worker(1);
   take(...begin(1, 0, true), fromScheduler(0, template()));

@@ -41,7 +41,7 @@ const executes = (out: Outbox): string[] =>
   out.exec.flatMap((one) => (one.type === "execute" ? [one.key] : []));
 
 describe("handing over", () => {
-  it("takes no task for an input of its own, though it is being fetched", () => {
+  it("never treats a task as its own input, even while it is being fetched", () => {
     const bench = new Bench(1);
     const who_has = new Map([["a", ["tcp://127.0.0.1:9"]]]);
     const nbytes = new Map([["a", 1]]);
@@ -52,7 +52,7 @@ describe("handing over", () => {
     expect(executes(bench.step(failed))).toEqual(["a"]);
   });
 
-  it("goes by the scheduler's priority, then by arrival", () => {
+  it("orders by the scheduler's priority, then by arrival", () => {
     const bench = new Bench(1);
     const out = bench.step(
       fromScheduler(
@@ -142,7 +142,7 @@ describe("fetching", () => {
     expect(bench.state.incomingBytes).toBe(90);
   });
 
-  it("tells a scheduler that believes in a replica we do not have", () => {
+  it("corrects a scheduler that lists a replica the worker lacks", () => {
     const bench = new Bench(1);
     const inputs = { x: ["tcp://127.0.0.1:1"] };
     const out = bench.step(fromScheduler(0, computeTask("c", { inputs })));
@@ -154,7 +154,7 @@ describe("fetching", () => {
 });
 
 describe("serving", () => {
-  it("says busy above the limit and leaves out what it does not have", () => {
+  it("answers busy above the limit, and omits missing keys", () => {
     const bench = new Bench(1, { limits: { outgoingConnections: 1 } });
     const data = new Map([["a", Serialized.acme([new Uint8Array(3)])]]);
     bench.step({ type: "request", requestId: 1, request: { op: "update_data", data } });
@@ -171,7 +171,7 @@ describe("serving", () => {
 });
 
 describe("reporting", () => {
-  it("reports a value again under a new run id, with what it was reported with", () => {
+  it("reports a value again under a new run id, with the same details", () => {
     const bench = new Bench(1);
     bench.step(fromScheduler(0, computeTask("a", { runId: 1 })));
     bench.step({ type: "executed", executionId: 1, outcome: okOutcome(5) });
@@ -190,7 +190,7 @@ describe("reporting", () => {
     ]);
   });
 
-  it("tells once what was fetched, read and written for a task, before its run", () => {
+  it("reports a task's transfers and disk I/O once, before its compute time", () => {
     const bench = new Bench(1, { memoryLimitBytes: 1_000 });
     const peer = "tcp://127.0.0.1:2";
     const during = (startMs: number) => ({ startMs, stopMs: startMs + 500 });
@@ -289,7 +289,7 @@ describe("heartbeats", () => {
 });
 
 describe("a paused worker", () => {
-  it("can spill what it had read ahead, and reads it again", () => {
+  it("can spill inputs that it read ahead, and reads them again", () => {
     const bench = new Bench(1, { memoryLimitBytes: 1_000 });
     const a = taskKey("a");
     bench.step(fromScheduler(0, computeTask("a")));

@@ -69,7 +69,7 @@ describe("certificates", () => {
     expect(verdict(certificateFinding(made(fromMs, untilMs), nowMs))).toBe(expected);
   });
 
-  it("are not missed where nothing is encrypted", () => {
+  it("are not required without encryption", () => {
     expect(certificateFinding(undefined, nowMs)).toBeNull();
   });
 });
@@ -82,7 +82,7 @@ it.each([
   expect(verdict(clockFinding(skewMs))).toBe(expected);
 });
 
-it("prints a line each, advice below it, and what all came to", () => {
+it("prints one line per finding, advice below it, and a summary", () => {
   expect(findingText(ok("node", "v22"))).toBe("ok    node           v22\n");
   expect(findingText(warn("clock", "late", "wind it up"))).toBe(
     "warn  clock          late\n                     -> wind it up\n",

@@ -48,7 +48,7 @@ async function started(): Promise<void> {
   rmSync(marker);
 }
 
-it("ends a thread stuck in a loop and gives back what waited behind it", async () => {
+it("kills a thread stuck in a loop, and returns its queued executions", async () => {
   room = await Room.open({ nthreads: 1 });
   const stuck = await room.run(await room.teach(spin), [marker]);
   const behind = await room.runRows(await room.teach(same), [[1], [2]], [{}]);
@@ -106,7 +106,7 @@ it("kills a child process that does not stop, and an execution that waits is abo
   expect(await room.value(again)).toBe(8);
 });
 
-it("tells that a thread ran out of heap memory, and keeps what ended before", async () => {
+it("reports that a thread ran out of heap memory, and keeps earlier results", async () => {
   room = await Room.open({ nthreads: 1, memoryLimitBytes: 64 * 2 ** 20 });
   const before = await room.teach(same);
   const hog = await room.teach(() => {
@@ -159,7 +159,7 @@ it("survives signals that kill a child process and names them", async () => {
   await expectAlive(1);
 });
 
-it("tells of a process that is ended for its memory, as whoever ends it says", async () => {
+it("reports that a process was killed for its memory use", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach((path: string) => {
     writeFileSync(path, String(process.pid));
@@ -175,7 +175,7 @@ it("tells of a process that is ended for its memory, as whoever ends it says", a
   expect(failure.exceptionText).toContain("worker's memory limit");
 });
 
-it("tells that a child process ran out of heap memory", async () => {
+it("reports that a child process ran out of heap memory", async () => {
   room = await Room.open({ nthreads: 1, memoryLimitBytes: 64 * 2 ** 20 });
   const hog = await room.teach(() => {
     const hoard: unknown[] = [];
@@ -206,7 +206,7 @@ it("runs isolated tasks in a process that no other task ever used", async () => 
   expect(pids.has(process.pid)).toBe(false);
 });
 
-it("gives an unhandled rejection to the task that runs, in threads and processes", async () => {
+it("attributes an unhandled rejection to the running task, in threads and processes", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach(async () => {
     void Promise.reject(new Error("nobody caught me"));
@@ -249,7 +249,7 @@ it("logs a failure that comes after its task and replaces the executor", async (
   expect(JSON.stringify(errors[0])).toContain("too late");
 });
 
-it("calls for help when a thread hangs in the kernel, and goes on when it ends after all", async () => {
+it("reports a thread that hangs in the kernel, and recovers when it exits", async () => {
   const fifo = join(folder, "fifo");
   execFileSync("mkfifo", [fifo]);
   const stuck: unknown[] = [];

@@ -51,7 +51,7 @@ it.each([
   ["exported", "thread"],
   ["exported, with an edit further away", "thread"],
   ["argument", "thread"],
-] as const)("never runs a function with them: %s in a %s", async (name, executor) => {
+] as const)("never runs a function with outdated modules: %s in a %s", async (name, executor) => {
   room = await Room.open({ nthreads: 1 });
   const before = teach(name, 2);
   expect(await room.value(await room.run(before, [2], { executor }))).toBe(4);

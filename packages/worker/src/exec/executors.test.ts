@@ -186,7 +186,7 @@ it("reports errors with class, message, stack and properties", async () => {
   expect(failure.error).toMatchObject({ message: "no 7", code: "E_RANGE" });
 });
 
-it("refuses functions it never learnt", async () => {
+it("rejects unknown templates", async () => {
   room = await Room.open({ nthreads: 1 });
   const unknown = await room.run("no-such-template", [1]);
   expect((await room.failure(unknown)).exceptionText).toContain("was never sent here");
@@ -244,7 +244,7 @@ it("shows each slot its own GPUs, in threads and in child processes", async () =
   }
 });
 
-it("tells what a failed task was called with", async () => {
+it("reports the arguments of a failed task", async () => {
   room = await Room.open({ nthreads: 1 });
   const four = await room.teach(() => {
     throw new Error("no");
@@ -264,7 +264,7 @@ it("tells what a failed task was called with", async () => {
   expect(await textOf(...long)).toHaveLength(1_001);
 });
 
-it("runs no code of users to tell it, and shows what it can", () => {
+it("formats arguments as far as possible without running user code", () => {
   const trap = () => {
     throw new Error("was called");
   };

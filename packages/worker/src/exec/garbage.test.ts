@@ -14,7 +14,7 @@ function dropShared(count: number, bytes: number): void {
 it.each([
   ["under a limit", 2 ** 30],
   ["however large the machine is", undefined],
-])("gives back what was dropped once it amounts to something, %s", (_, limitBytes) => {
+])("frees dropped buffers once enough have accumulated, %s", (_, limitBytes) => {
   const beforeBytes = process.memoryUsage.rss();
   const watch = new GarbageWatch(limitBytes);
   // Larger than what the allocator of any libc keeps for itself.
@@ -33,7 +33,7 @@ it("collects after a large result was written, and not after a small one", () =>
   expect(collect).toHaveBeenCalledOnce();
 });
 
-it("has real memory looked at each time that much has moved, and not before", () => {
+it("checks process memory only after enough bytes have moved", () => {
   const watch = new GarbageWatch(undefined);
   expect([MiB, 32 * MiB, 32 * MiB, MiB].map((bytes) => watch.moved(bytes))).toEqual([
     false,
@@ -46,7 +46,7 @@ it("has real memory looked at each time that much has moved, and not before", ()
 it.each([
   ["never while the process has room and has not grown", 100, 0],
   ["each time when the process is close to its limit", 1.1, 5],
-])("collects what has moved %s", (_, limitFactor, collections) => {
+])("collects moved buffers %s", (_, limitFactor, collections) => {
   const limitBytes = process.memoryUsage.rss() * limitFactor;
   // Collecting must not take the process out of the danger in which it is to be.
   const keptAlive = new Uint8Array(process.memoryUsage.rss()).fill(1);

@@ -18,7 +18,7 @@ const busy = (ms: number) => {
   return ms;
 };
 
-it("gives each retracted execution back or tells that it was claimed, never both", async () => {
+it("reports each retracted execution as returned or claimed, never both", async () => {
   room = await Room.open({ nthreads: 2 });
   const template = await room.teach(busy);
   let returned = 0;
@@ -45,7 +45,7 @@ it("gives each retracted execution back or tells that it was claimed, never both
   expect(room.executors.waitingResults).toBe(0);
 });
 
-it("reports what ended before a long task without waiting for it", async () => {
+it("reports earlier results without waiting for a long task", async () => {
   room = await Room.open({ nthreads: 1 });
   const hold = mkdtempSync(join(tmpdir(), "acme-hold-"));
   const template = await room.teach((path: string) => {
@@ -58,7 +58,7 @@ it("reports what ended before a long task without waiting for it", async () => {
   await room.ok(instructions[3] as number);
 });
 
-it("reports what ended before a task that waits for long, though its like did not", async () => {
+it("reports earlier results while a task waits unexpectedly long", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach(
     (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
@@ -69,7 +69,7 @@ it("reports what ended before a task that waits for long, though its like did no
   expect(room.outcomes.has(instructions[2] as number)).toBe(false);
 });
 
-it("tells the ends of short tasks together, but before it has run out of them", async () => {
+it("reports short tasks in batches, before its queue is empty", async () => {
   // Nothing but the thread's own bell is heard, and a busy machine makes no task long.
   const limits = { shortMs: 10_000, lookMs: 60_000, yieldMs: 60_000 };
   room = await Room.open({ nthreads: 1, limits });
@@ -82,7 +82,7 @@ it("tells the ends of short tasks together, but before it has run out of them", 
   expect(ended).toBe(11);
 });
 
-it("looks by itself only when it has heard nothing of its thread for long", async () => {
+it("polls only when its thread has been silent for a while", async () => {
   const lookMs = 60_000;
   room = await Room.open({ nthreads: 1, limits: { shortMs: 60_000, lookMs, yieldMs: 60_000 } });
   const folder = mkdtempSync(join(tmpdir(), "acme-look-"));
@@ -116,7 +116,7 @@ it("looks by itself only when it has heard nothing of its thread for long", asyn
   }
 });
 
-it("reports what ended in a cell behind an error that was posted", async () => {
+it("reports a result in a cell that follows a posted error", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach((x: number) => {
     if (x === 1) throw new Error("1 is refused");
@@ -212,7 +212,7 @@ it("forgets a function and learns it again", async () => {
   }
 });
 
-it("cancels what runs when it closes, and gives back the rest", async () => {
+it("cancels running executions on close, and returns the rest", async () => {
   room = await Room.open({ nthreads: 2 });
   const template = await room.teach(async (heedsSignal: boolean) => {
     const { signal } = Reflect.get(globalThis, Symbol.for("acme.task"));

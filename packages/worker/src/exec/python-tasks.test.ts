@@ -91,7 +91,7 @@ async function failure(executionId: number): Promise<FailedOutcome> {
 }
 
 describe.each(["thread", "process"] as const)("in a %s", (executor) => {
-  it("calls exported functions and gives what Python reads", async () => {
+  it("calls exported functions and returns results in Python's format", async () => {
     room = await Room.open({ nthreads: 1 });
     await room.put("ours", 40);
     const dependencies = ["ours"];
@@ -103,7 +103,7 @@ describe.each(["thread", "process"] as const)("in a %s", (executor) => {
     ]);
   });
 
-  it("reads arrays as typed arrays of its own, and gives arrays", async () => {
+  it("reads arrays as private typed arrays, and returns arrays", async () => {
     room = await Room.open({ nthreads: 1 });
     const large = new Float64Array(100_000).fill(1.5);
     const stored = encodeNumpy(large, [100, 1000]);
@@ -129,8 +129,8 @@ describe.each(["thread", "process"] as const)("in a %s", (executor) => {
   });
 });
 
-describe("what Python made", () => {
-  it("and JavaScript cannot read is passed on as it came", async () => {
+describe("a value from Python", () => {
+  it("is passed on unchanged if JavaScript cannot read it", async () => {
     room = await Room.open({ nthreads: 1 });
     const model = pyCall("sklearn.model", "Model", 1);
     // What Python does to get it: take the run spec, and of that the first argument.
@@ -145,7 +145,7 @@ describe("what Python made", () => {
     expect(stored.frames).toEqual(inline.frames);
   });
 
-  it("is an input of functions of our own clients too", async () => {
+  it("can be an input to the tasks of acme clients", async () => {
     room = await Room.open({ nthreads: 1 });
     room.store.set("array", encodeNumpy(Float64Array.of(1, 2)));
     // The client's packer puts futures into arguments; here the reference stands in the template.
@@ -155,8 +155,8 @@ describe("what Python made", () => {
   });
 });
 
-describe("what cannot be", () => {
-  it("is Python's to run: nothing of it runs here", async () => {
+describe("failures", () => {
+  it("a Python-only task is not run at all", async () => {
     room = await Room.open({ nthreads: 1 });
     const outcome = await failure(instruction(pyGlobal("builtins", "len"), { args: [[1]] }));
     expect(outcome.type).toBe("only-python");
@@ -164,7 +164,7 @@ describe("what cannot be", () => {
     expect(readPythonException(outcome.exception as Serialized).message).toContain("builtins.len");
   });
 
-  it("has no form in Python, is no export, or is no run spec of a known dask", async () => {
+  it("unconvertible results, missing exports and unknown run specs fail", async () => {
     room = await Room.open({ nthreads: 1 });
     expect((await failure(instruction("closure"))).exceptionText).toContain(
       "a function cannot be converted to Python",
@@ -178,7 +178,7 @@ describe("what cannot be", () => {
     );
   });
 
-  it("is the death of the process that ran it, told to Python too", async () => {
+  it("the death of an executor process is reported to Python", async () => {
     room = await Room.open({ nthreads: 1 });
     const { type, exception } = await failure(instruction("die", { executor: "process" }));
     expect(type).toBe("died");

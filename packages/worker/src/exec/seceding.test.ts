@@ -42,18 +42,18 @@ it("ends a thread in which something is still open", async () => {
   expect(room.count("executor-lost")).toBe(0);
 });
 
-it("ends a thread that has rested too long", async () => {
+it("stops a spare thread that has been idle too long", async () => {
   room = await Room.open({ nthreads: 1, limits: { restingThreadMs: 10 } });
   const pause = () => new Promise<void>((resolve) => setTimeout(resolve, 30));
   expect(await threadsOf(4, "nothing", pause)).toBe(4);
 });
 
-it("ends a thread that rests when memory is short", async () => {
+it("stops a spare thread when memory is short", async () => {
   room = await Room.open({ nthreads: 1 });
   expect(await threadsOf(4, "nothing", async () => room.executors.collectGarbage())).toBe(4);
 });
 
-it("never runs what it gave back, and has its cells for other executions", async () => {
+it("never runs returned executions, and reuses their cells", async () => {
   room = await Room.open({ nthreads: 1, limits: { cells: 4 } });
   const template = await room.teach(secedes);
   for (let turn = 1; turn <= 12; turn++) {

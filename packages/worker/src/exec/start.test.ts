@@ -19,7 +19,7 @@ it.for([
   expect(inheritedExecArgv([...given, "--title", "mine"])).toEqual(["--title", "mine"]);
 });
 
-it("leaves threads what they inherit by themselves", () => {
+it("lets threads inherit their options by default", () => {
   expect(threadExecArgv(["--import", "tsx", "--expose-gc"])).toBeUndefined();
   expect(threadExecArgv(["--import", "tsx"])).toEqual(["--import", "tsx"]);
   expect(threadExecArgv(["-C", "@acme/source", "--import", "tsx"])).toEqual(["--import", "tsx"]);

@@ -14,7 +14,7 @@ it("returns freed memory and uses one thread per task, as dask's workers do", ()
   });
 });
 
-it("leaves what the user has set", () => {
+it("keeps the user's settings", () => {
   expect(childEnvironment({ OMP_NUM_THREADS: "4" })).toMatchObject({ OMP_NUM_THREADS: "4" });
   const tunables = { GLIBC_TUNABLES: "glibc.malloc.hugetlb=0" };
   expect(childEnvironment(tunables)).toMatchObject(tunables);

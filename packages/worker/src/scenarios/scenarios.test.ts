@@ -9,7 +9,7 @@ const folder = new URL("./", import.meta.url);
 const names = readdirSync(folder).filter((name) => name.endsWith(".txt"));
 
 describe("scenarios of the worker core", () => {
-  it("are there", () => {
+  it("exist", () => {
     expect(names.length).toBeGreaterThanOrEqual(12);
   });
 

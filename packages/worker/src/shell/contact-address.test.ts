@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { contactAddress } from "./identity.js";
 
-it("is where it listens, unless something else is given, whose missing parts are filled in", () => {
+it("defaults to the listen address, which also fills in missing parts", () => {
   const listening = "tcp://0.0.0.0:4000";
   expect(contactAddress(undefined, listening)).toBe(listening);
   expect(contactAddress("tcp://10.0.0.1:9", listening)).toBe("tcp://10.0.0.1:9");

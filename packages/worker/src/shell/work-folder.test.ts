@@ -47,7 +47,7 @@ function becomeAnother(): void {
   onTestFinished(() => spy.mockRestore());
 }
 
-it("leaves alone what is open to others, and what links point to", async () => {
+it("skips folders that others can access, and the targets of links", async () => {
   const name = basename(claimWorkFolder(base, "worker"));
   const [open, linked, own] = [1, 2, 3].map((digit) =>
     join(base, name.replace(/-\d+-.*$/, `-${deadPid()}-0000000${digit}`)),
@@ -64,7 +64,7 @@ it("leaves alone what is open to others, and what links point to", async () => {
   expect(readdirSync(precious)).toEqual(["thesis.tex"]);
 });
 
-it("leaves alone what another user has left", async () => {
+it("skips the folders of other users", async () => {
   const name = basename(claimWorkFolder(base, "worker"));
   const dead = join(base, name.replace(/-\d+-/, `-${deadPid()}-`));
   mkdirSync(dead);
@@ -73,7 +73,7 @@ it("leaves alone what another user has left", async () => {
   expect(existsSync(dead)).toBe(true);
 });
 
-it("has another place if the usual one is another user's", () => {
+it("uses another folder if the default belongs to another user", () => {
   vi.stubEnv("TMPDIR", base);
   onTestFinished(() => void vi.unstubAllEnvs());
   const usual = defaultWorkFolder();
@@ -92,7 +92,7 @@ it("says which folder cannot be used, and what to do", () => {
   expect(claim).toThrow(/Cannot use the folder .*below.*--local-directory/);
 });
 
-it("makes the folders above it, and gives up where the system lets nobody make one", () => {
+it("creates parent folders, and fails where the system forbids that", () => {
   const deep = join(base, "a", "b");
   expect(dirname(claimWorkFolder(deep, "worker"))).toBe(deep);
   // Linux says of this one that there is no such file or directory.

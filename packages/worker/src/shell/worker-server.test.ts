@@ -126,7 +126,7 @@ it.each([
   },
 );
 
-it("ends when it is refused on its way back", async () => {
+it("shuts down when a reconnection is refused", async () => {
   const worker = await startWorker(options());
   refuse = "not you again";
   streams[0]?.abort("lost");
@@ -179,7 +179,7 @@ it("fails a fetch at once when the scheduler says that the peer is gone", async 
   expect(existsSync(folder)).toBe(true);
 });
 
-it("says once when it can run tasks, however many it runs at a time", async () => {
+it("reports readiness once, however many slots it has", async () => {
   let said = 0;
   const worker = await startWorker({ ...options(), nthreads: 3 }, { onReady: () => said++ });
   await vi.waitFor(() => expect(said).toBe(1), { timeout: 20_000 });

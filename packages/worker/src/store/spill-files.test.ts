@@ -49,7 +49,7 @@ it("says which file could not be written, and leaves nothing behind", async () =
   expect(await readdir(folder)).toEqual(["taken"]);
 });
 
-it("refuses a file that was cut", async () => {
+it("rejects a truncated file", async () => {
   const files = new SpillFiles(folder);
   const file = await files.write(Serialized.acme([bytes(1000, 3)]));
   await writeFile(file.path, bytes(100, 5));
@@ -74,7 +74,7 @@ it("writes more frames than the system takes in one call", async () => {
   expect(Buffer.concat(back.frames).equals(Buffer.concat(frames))).toBe(true);
 });
 
-it("goes on after somebody has removed its folder", async () => {
+it("keeps working after its folder has been deleted", async () => {
   const files = new SpillFiles(join(folder, "cleaned"));
   const lost = await files.write(Serialized.acme([bytes(10, 3)]));
   await rm(files.folder, { recursive: true });

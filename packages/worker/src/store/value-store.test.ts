@@ -52,7 +52,7 @@ it("keeps values from executions, fetches and requests", () => {
   expect(store.get(b)?.nbytes).toBe(11);
 });
 
-it("has no value to keep once its event was dealt with", () => {
+it("discards a staged value once its event has been handled", () => {
   store.offer("fetch", 7, new Map([[a, value("late")]]));
   store.forgetUnkept("fetch", 7);
   expect(() => store.apply([{ type: "keep", key: a, source: "fetch", id: 7 }])).toThrow(/no value/);
@@ -86,7 +86,7 @@ it("does not write a value again that is in a file already", async () => {
   await vi.waitFor(async () => expect(await readdir(spillFolder)).toEqual([]));
 });
 
-it("says nothing more of a key that was dropped while it was being spilled", async () => {
+it("emits no events for a key that was dropped while being spilled", async () => {
   keepResult(a, "gone");
   store.apply([
     { type: "spill", key: a },
@@ -105,14 +105,14 @@ it("keeps a value in memory when the disk does not take it", async () => {
   expect(events[0]).toMatchObject({ problem: expect.stringContaining(spillFolder) });
 });
 
-it("serves what it has in memory and tells when it is over", async () => {
+it("serves values from memory, and reports completion", async () => {
   keepResult(a, "asked for");
   store.apply([{ type: "serve", requestId: 4, keys: [a, b] }]);
   await vi.waitFor(() => expect(events).toEqual([{ type: "served", requestId: 4 }]));
   expect(served).toEqual([{ requestId: 4, keys: [a] }]);
 });
 
-it("gives a key's new value nothing of a read that waited for the old one", async () => {
+it("does not apply a pending read of an old value to the key's new value", async () => {
   const keys = Array.from({ length: 100 }, (_, i) => taskKey(`part-${i}`));
   for (const key of keys) keepResult(key, "old");
   store.apply(keys.map((key) => ({ type: "spill", key })));

@@ -44,7 +44,7 @@ async function enough(samples: number, query = all): Promise<CallTree> {
   }
 }
 
-it.each(["thread", "process"] as const)("sees what a busy %s computes", async (executor) => {
+it.each(["thread", "process"] as const)("samples a busy %s", async (executor) => {
   room = await Room.open({ nthreads: 1 });
   await room.run(await room.teach(forEver), [], { executor });
   const tree = await enough(300);
@@ -75,7 +75,7 @@ it.each(["thread", "process"] as const)(
   },
 );
 
-it("tells tasks apart by their functions, also such that wait, and by time", async () => {
+it("separates samples by function and by time, also for waiting tasks", async () => {
   // Long enough for a slow machine.
   room = await Room.open({ nthreads: 2, limits: { samplingMs: 60_000 } });
   const work = await room.teach(async (rounds: number) => {
@@ -111,7 +111,7 @@ it("tells tasks apart by their functions, also such that wait, and by time", asy
   ).toBe(0);
 });
 
-it("gives the author's lines of TypeScript that a loader has put on one", async () => {
+it("restores the line numbers of TypeScript that a loader put on one line", async () => {
   room = await Room.open({ nthreads: 1 });
   await room.run(await room.teach(burn), [Number.POSITIVE_INFINITY]);
   // Loading what reads TypeScript comes first.
@@ -139,7 +139,7 @@ function samplingThreads(): number {
   return names.filter((name) => name.startsWith("v8:ProfEvnt")).length;
 }
 
-it("begins with a question, finds new threads, and ends by itself", async () => {
+it("starts on request, finds new threads, and stops by itself", async () => {
   // Only Linux lists the threads of a process.
   if (process.platform !== "linux") return;
   const limits = { samplingMs: 2_000, lookForThreadsMs: 50 };

@@ -23,7 +23,7 @@ const nodes = [
 ];
 const all = { startMs: 0, stopMs: Number.POSITIVE_INFINITY, functionName: undefined };
 
-it("joins what was long ago, and counts all", () => {
+it("merges old samples without losing counts", () => {
   const limits = { sampledMs: 100, sampledCounts: 300, sampledCalls: 100, sampledDepth: 100 };
   const samples = new Samples(limits);
   const seconds = 2_000;

@@ -67,7 +67,7 @@ describe("a nanny and its child", () => {
     expect(delays).toEqual([0, 0, 0, 500, 1_000, 2_000]);
   });
 
-  it("signals no successor for a worker that ended as it was asked to go", () => {
+  it("does not signal the replacement of a worker that exited while being stopped", () => {
     const bench = running();
     const kill: NannyEvent = { type: "request", requestId: 1, request: { op: "kill", timeout: 5 } };
     const out = bench.step(kill, { type: "exited", code: 0, signal: null });
@@ -81,14 +81,14 @@ describe("a nanny and its child", () => {
     expect(bench.wait(60_000).start).toBeNull();
   });
 
-  it("restarts a worker that gave up because a request made it go", () => {
+  it("restarts a worker that gave up while a request was stopping it", () => {
     const bench = running();
     bench.step({ type: "request", requestId: 1, request: { op: "restart" } });
     const out = bench.step({ type: "exited", code: 75, signal: null });
     expect(out.start).toEqual({ attempt: 1 });
   });
 
-  it("begins anew once the child was registered", () => {
+  it("resets the restart count once the child has registered", () => {
     const bench = new Bench();
     bench.step();
     for (let i = 0; i < 3; i++) bench.step(started, crash);
@@ -122,7 +122,7 @@ describe("a nanny and its child", () => {
     expect(exits).toEqual([{ code: nannyExitCodes.crashLoop }, null]);
   });
 
-  it("leaves with a child that was asked to go", () => {
+  it("exits with a child that was asked to leave", () => {
     const bench = running();
     const out = bench.step({ type: "exited", code: 0, signal: null });
     expect(out.exit).toEqual({ code: nannyExitCodes.asked });
@@ -139,7 +139,7 @@ describe("a nanny and its child", () => {
 });
 
 describe("a nanny and memory", () => {
-  it("kills a child over 95 % of its limit without a goodbye, then starts it again", () => {
+  it("sends SIGKILL to a child over 95 % of its limit, then restarts it", () => {
     const bench = running({ memoryLimitBytes: 1_000 });
     expect(bench.step({ type: "memory", treeBytes: 950 }).signals).toEqual([]);
     const killed = bench.step({ type: "memory", treeBytes: 951 });
@@ -169,7 +169,7 @@ describe("a nanny and memory", () => {
     expect(out.signals).toEqual(["SIGKILL"]);
   });
 
-  it("starts the child again although it went with code 0", () => {
+  it("restarts the child even if it exited with code 0", () => {
     const bench = running({ memoryLimitBytes: 1_000 });
     bench.step({ type: "memory", treeBytes: 2_000 });
     expect(bench.step({ type: "exited", code: 0, signal: null }).start).toEqual({ attempt: 1 });
@@ -240,7 +240,7 @@ describe("requests to a nanny", () => {
     expect(bench.step(crash).exit).toEqual({ code: 0 });
   });
 
-  it("signals a child that was asked to go before it was there", () => {
+  it("signals a child that was stopped before it had spawned", () => {
     const bench = new Bench();
     bench.step();
     bench.step({ type: "request", requestId: 1, request: { op: "kill" } });
