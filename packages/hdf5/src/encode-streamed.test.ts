@@ -31,7 +31,7 @@ test("too few or too many elements publish nothing", async () => {
     const tree = file({ members: { array: streamed(made) } });
     await expect(publishFile(join(folder, "a.h5"), tree)).rejects.toMatchObject({
       code: "write-failed",
-      message: expect.stringContaining(`${16 * made} bytes came, not 80`),
+      message: expect.stringContaining(`got ${16 * made} bytes instead of 80`),
     });
   }
   expect(readdirSync(folder)).toEqual([]);

@@ -59,7 +59,7 @@ export function readInto(path: string, start: number, buffer: Uint8Array): Uint8
     for (let done = 0; done < buffer.length; ) {
       const wanted = Math.min(buffer.length - done, WRITE_CALL_MAX_BYTES);
       const got = readSync(fd, buffer, done, wanted, start + done);
-      if (got === 0) throw new Hdf5Error("read-failed", `${path} is shorter than it was`, { path });
+      if (got === 0) throw new Hdf5Error("read-failed", `${path} has been truncated`, { path });
       done += got;
     }
     return buffer;

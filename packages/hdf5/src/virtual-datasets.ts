@@ -94,7 +94,7 @@ function checkSource(source: VirtualSource, node: VirtualDatasetNode): void {
     `source "${source.file}" cannot fill [${count}] at [${start}] of a view of [${limits}]` +
       (endless === sourceEndless
         ? "; start and count must lie inside it"
-        : "; an endless count needs a source selection with one endless count, and only then"),
+        : "; count and selection.count must both have one unlimited dimension, or neither"),
     { file: source.file, start: start.join(), count: count.join() },
   );
 }

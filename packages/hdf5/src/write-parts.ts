@@ -72,7 +72,7 @@ export async function writeParts(
       await ("path" in block ? copy(block, buffer) : write([block]));
     }
     if (bytes !== end)
-      throw new Error(`${bytes - end + part.length} bytes came, not ${part.length}`);
+      throw new Error(`got ${bytes - end + part.length} bytes instead of ${part.length}`);
     from = at + 1;
   }
   await write(parts.slice(from) as Uint8Array[]);

@@ -95,7 +95,7 @@ function refuseContradictions(flags: Flags, nworkers: number): void {
   if (listenAddress === undefined) return;
   if (nworkers > 1) throw new UsageError("--listen-address is for one worker, not --nworkers");
   if (workerPort !== undefined || host !== undefined) {
-    throw new UsageError("--listen-address already names what --host and --worker-port name");
+    throw new UsageError("--listen-address cannot be combined with --host or --worker-port");
   }
 }
 

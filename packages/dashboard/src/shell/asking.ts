@@ -122,7 +122,7 @@ export const InquirerContext = createContext<Inquirer | null>(null);
 
 export function useInquirer(): Inquirer {
   const inquirer = useContext(InquirerContext);
-  if (inquirer === null) throw new Error("a view outside of the page");
+  if (inquirer === null) throw new Error("a view was rendered outside InquirerContext");
   return inquirer;
 }
 

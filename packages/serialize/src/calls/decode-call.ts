@@ -86,7 +86,7 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
     }
     const [, , , versions = [], classes = [], loaders, stored] = parts as unknown[];
     if (!areVersions(versions) || !areClasses(classes)) {
-      throw badDocument("its header names modules or classes that are none");
+      throw badDocument("its header has an invalid list of modules or classes");
     }
     if (areStoredModules(stored)) useStoredModules({ folder: stored[0], modules: stored[1] });
     // Checked once per template. A rejected template is not cached, so it is checked again next time.

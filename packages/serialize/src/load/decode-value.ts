@@ -153,7 +153,7 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
       if (!isReady(record)) loads.push(() => loadReference(record));
     } else if (node[1] === tag.modules) {
       const sent = node[2];
-      if (!areVersions(sent)) throw badDocument("its list of modules is none");
+      if (!areVersions(sent)) throw badDocument("its list of modules is invalid");
       // Check the versions before loading any module.
       if (!areSame(sent)) loads.unshift(async () => checkVersions(sent));
     } else if (node[1] === tag.source) {

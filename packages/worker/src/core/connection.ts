@@ -189,7 +189,7 @@ export function statusRequested(core: Core, status: WorkerStatus, drain = false)
     state.pausedFor.delete("scheduler");
     if (state.leaveAtMs === null) state.closing = false;
   } else {
-    log(core, "warn", "The scheduler ordered a status that a worker cannot take", { status });
+    log(core, "warn", "The scheduler requested an invalid worker status", { status });
     return;
   }
   // Record the status that the scheduler now assumes, so that `reportStatus` corrects it if necessary.

@@ -207,7 +207,7 @@ export class Executors {
       frames = runSpec.buffers ? [runSpec.items, ...runSpec.buffers.frames] : [runSpec.items];
     } else if (runSpec instanceof Pickled) {
       frames = [runSpec.headerBytes, ...runSpec.frames];
-    } else return new TaskRefusedError(key, "its run spec is of a kind that is not known here");
+    } else return new TaskRefusedError(key, "its run spec has an unknown format");
     const inputs = instruction.dependencies.map((dependency) => {
       const value = this.#options.inputs(dependency);
       assert(value !== undefined, `input ${dependency} of ${key} is not in memory`);

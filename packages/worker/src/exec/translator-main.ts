@@ -25,6 +25,6 @@ async function translate({
     return formed(writePython(await decodeValue(frames, { copyBuffers: false })));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    return { problem: `the value of task ${key} cannot go to Python: ${why}` };
+    return { problem: `the value of task ${key} cannot be sent to Python: ${why}` };
   }
 }

@@ -386,7 +386,7 @@ export class TaskRunner {
         }),
       reschedule() {
         throw new RescheduleError(
-          "this task asked to be run elsewhere: let the error of reschedule() pass",
+          "this task asked to be run elsewhere: do not catch the error of reschedule()",
         );
       },
     };
