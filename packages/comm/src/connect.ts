@@ -147,7 +147,7 @@ async function tryOnce(
   });
   const connection = new MessageConnection(transport, options);
   const address = formatAddress(parsed.scheme, parsed.host, parsed.port);
-  const onAbort = (): void => connection.abort("connecting was given up");
+  const onAbort = (): void => connection.abort("connecting was aborted");
   signal.addEventListener("abort", onAbort, { once: true });
   try {
     const openMs = performance.now();

@@ -79,6 +79,6 @@ function arrayHeaderBytes(document: Uint8Array): number {
   const first = document[0]!;
   if (first >> 4 === 0x9) return 1;
   if (first === 0xdc) return 3;
-  assert(first === 0xdd, "the encoded message is no array");
+  assert(first === 0xdd, "the encoded message is not an array");
   return 5;
 }

@@ -269,7 +269,7 @@ class PoolSlots {
     }
     if (waiter !== undefined) {
       this.#members.delete(connection);
-      void connection.close({ reason: "the rpc pool needs its place" });
+      void connection.close({ reason: "the rpc pool is full" });
       waiter.resolve("may-connect");
       return;
     }
@@ -323,7 +323,7 @@ class PoolSlots {
       if (connection === undefined) continue;
       this.#members.delete(connection);
       this.#taken -= 1;
-      void connection.close({ reason: "the rpc pool needs its place" });
+      void connection.close({ reason: "the rpc pool is full" });
       return true;
     }
     return false;

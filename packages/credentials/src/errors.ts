@@ -61,7 +61,7 @@ export class NoCredentialsError extends AcmeError {
     super(
       `There are no credentials for ${address}: no scheduler of yours has announced itself under ` +
         `it in ${clustersFolder}. Name its cluster or its contact file, or give certificates. ` +
-        "Of a scheduler on another machine, copy the directory of its cluster",
+        "For a scheduler on another machine, copy its cluster directory",
     );
     this.address = address;
   }

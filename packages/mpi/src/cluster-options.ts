@@ -47,7 +47,7 @@ export function checkClusterOptions(options: MPIClusterOptions): void {
     );
   }
   if (!Array.isArray(launcherArgs) || launcherArgs.some((arg) => typeof arg !== "string")) {
-    throw new ArgumentError('launcherArgs is a list of texts, such as ["--mpi=pmi2"]');
+    throw new ArgumentError('launcherArgs must be a list of strings, such as ["--mpi=pmi2"]');
   }
 }
 

@@ -108,7 +108,7 @@ export async function computeTogether(
   const onFailed = (message: string) => {
     const call = lastCall.read();
     const doing = call === undefined ? "" : `, which had begun ${call},`;
-    standardError.write(`acme: the team of rank ${rank}${doing} is over: ${message}\n`);
+    standardError.write(`acme: the team of rank ${rank}${doing} has ended: ${message}\n`);
     lastCall.remove();
     // When a rank that has initialized MPI dies, the launcher kills all other ranks.
     setTimeout(die, backendLimits.deathWordMs);

@@ -68,7 +68,7 @@ async function lookAt(path: string, run: string): Promise<FoundScheduler | strin
   if (!existsNow(path)) return `there is no ${path}`;
   try {
     const contact = readContactFile(path);
-    if (contact.jobId !== run) return `${path} is of another run`;
+    if (contact.jobId !== run) return `${path} belongs to another run`;
     if (contact.folder !== null && !existsNow(contact.folder)) {
       return (
         `this machine does not see ${contact.folder}, which holds the certificates: set ACME_HOME to a ` +

@@ -114,7 +114,7 @@ function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
   state.nextSubmission += 1;
   state.doubted = null;
   if (state.detached !== null) noteAccepted(state.detached);
-  const text = `${strays.length} jobs are in the queue although this process saw none submitted`;
+  const text = `${strays.length} jobs with this cluster's tag were found in the queue and adopted`;
   out.log.push({ level: "info", text });
 }
 

@@ -75,7 +75,7 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
     parsePoll(stdout) {
       // A server without a job history rejects `-x`, but qstat still exits successfully.
       if (second === undefined || stdout.trim() !== "") return parsePoll(stdout);
-      throw new BatchOutputError("qstat", stdout, "not even a job that is over");
+      throw new BatchOutputError("qstat", stdout, "it lists no jobs, not even ended ones");
     },
     ...(second !== undefined && {
       fallback: { poll: (refs: readonly JobRef[]) => ask(refs, second), parsePoll },

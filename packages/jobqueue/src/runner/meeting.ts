@@ -36,8 +36,8 @@ function lookAt(path: string, run: RunIdentity): Contact | string {
     const contact = readContactFile(path);
     const { jobId, restarts } = contact;
     if (jobId !== run.jobId || restarts !== run.restarts) {
-      const other = `${jobId ?? "no job"}, started again ${restarts} times`;
-      return `${path} is of ${other}, and this is ${run.jobId}, ${run.restarts} times`;
+      const other = `${jobId ?? "no job"} (restart ${restarts})`;
+      return `${path} belongs to ${other}, but this is ${run.jobId} (restart ${run.restarts})`;
     }
     if (contact.folder === null || existsNow(contact.folder)) return contact;
     return (

@@ -126,7 +126,7 @@ export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): 
     throw new DetachError(`The scheduler would end with this process: ${instead}`);
   }
   if (folder === null) {
-    const why = "its scheduler has no directory where that could be noted";
+    const why = "its scheduler has no directory in which to save its state";
     throw new DetachError(`The cluster cannot be detached: ${why}`);
   }
   return { system: driver.system, name, folder, address: scheduler.address, tag };

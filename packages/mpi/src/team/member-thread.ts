@@ -55,7 +55,7 @@ async function join(): Promise<MpiCommunicator> {
   const world = new MpiCommunicator({ mpi, watch: new WaitingCell(data.waiting) }, mpi.abi.world);
   if (world.size !== data.size) {
     throw new MpiStartError(
-      `The launcher started ${data.size} processes, but each is alone for ${mpi.version}\n` +
+      `The launcher started ${data.size} processes, but they are not connected in ${mpi.version}\n` +
         "  what to do: use the mpirun that belongs to this library; with srun set SLURM_MPI_TYPE to " +
         `${/Open MPI/.test(mpi.version) ? "pmix" : "pmi2"}, or another plug-in of srun --mpi=list`,
     );

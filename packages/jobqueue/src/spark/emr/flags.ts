@@ -23,7 +23,7 @@ const bucketRules: readonly (readonly [RegExp, string])[] = [
   [/^[a-z0-9.-]+$/, "has only lowercase letters, digits, dots and hyphens"],
   [/^[a-z0-9].*[a-z0-9]$/, "begins and ends with a letter or digit"],
   [/^(?!.*\.\.)/, "has no two dots in a row"],
-  [/^(?!\d+\.\d+\.\d+\.\d+$)/, "is no IP address"],
+  [/^(?!\d+\.\d+\.\d+\.\d+$)/, "is not an IP address"],
   [/^(?!xn--|sthree-|amzn-s3-demo-)/, "does not begin with xn--, sthree- or amzn-s3-demo-"],
   [
     /(?<!-s3alias|--ol-s3|\.mrap|--x-s3|--table-s3)$/,

@@ -95,7 +95,7 @@ it("says where, if a region is given, in each call", () => {
 it.each([
   [{ bucket: "My_Bucket" }, "only lowercase letters"],
   [{ bucket: "ab" }, "3 to 63"],
-  [{ bucket: "192.168.5.4" }, "no IP address"],
+  [{ bucket: "192.168.5.4" }, "not an IP address"],
   [{ bucket: "a..b" }, "two dots"],
   [{ bucket: "a-s3alias" }, "S3 reserves"],
   [{ prefix: "/a" }, "a folder in the bucket"],
