@@ -33,7 +33,7 @@ it("is a table in Deno's notebooks", () => {
   });
 });
 
-it("is the same table in tslab, once for what a cell gives", () => {
+it("shows the same table in tslab, once per cell result", () => {
   const shown: string[] = [];
   const display = { html: (text: string) => shown.push(text) };
   Object.assign(globalThis, { __tslab__: { require: () => ({ display }) } });

@@ -21,7 +21,7 @@ it.each([{ nWorkers: -1 }, { nWorkers: 1.5 }, { threadsPerWorker: 0 }, { nWorker
   },
 );
 
-it("shares memory out, or takes what is given within what there is", () => {
+it("divides the memory, and caps a given limit at the machine's", () => {
   expect(memoryLimitBytes(undefined, two, 8 * GiB)).toBe(4 * GiB);
   expect(memoryLimitBytes("auto", two, 8 * GiB)).toBe(4 * GiB);
   expect(memoryLimitBytes("1 GiB", two, 8 * GiB)).toBe(GiB);

@@ -116,7 +116,7 @@ describe("connect", () => {
     });
   });
 
-  it("leaves no listener of a failed try on the signal of all tries", async () => {
+  it("removes a failed attempt's listener from the shared signal", async () => {
     const stop = new AbortController();
     const before = getEventListeners(stop.signal, "abort").length;
     const added = vi.spyOn(AbortSignal.prototype, "addEventListener");
@@ -135,7 +135,7 @@ describe("connect", () => {
     expect(getEventListeners(stop.signal, "abort")).toHaveLength(before);
   });
 
-  it("does not try again what answers in another protocol, and says so", async () => {
+  it("reports a peer with another protocol and does not retry", async () => {
     const web = createServer((_request, response) => response.end("hello"));
     await new Promise<void>((resolve) => web.listen(0, "127.0.0.1", resolve));
     onTestFinished(() => void web.close());

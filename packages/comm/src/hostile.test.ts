@@ -67,7 +67,7 @@ const ended = (socket: Socket): Promise<void> =>
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-describe("bytes that are no messages", () => {
+describe("malformed data", () => {
   const bad: [string, Buffer][] = [
     ["a message without frames", words(8n, 0n)],
     ["a giant frame count", words(8n, 2n ** 63n)],
@@ -228,7 +228,7 @@ describe("slow and half-gone peers", () => {
     });
   });
 
-  it("a peer that hangs up before it has said hello is nothing to warn of", async () => {
+  it("a peer that disconnects before the handshake causes no warning", async () => {
     const { listener, log } = await host();
     const socket = rawPeer(listener);
     await once(socket, "data");
@@ -267,7 +267,7 @@ describe("slow and half-gone peers", () => {
     expect(performance.now() - started).toBeGreaterThan(400);
   });
 
-  it("says hello in the very bytes that dask says it, and then that it is ours", async () => {
+  it("sends the same handshake bytes as Dask, plus acme's field", async () => {
     const { listener } = await host();
     const socket = rawPeer(listener);
     const first = await new Promise<Buffer>((resolve) => socket.once("data", resolve));

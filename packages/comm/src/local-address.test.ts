@@ -8,14 +8,14 @@ describe("the address towards another machine", () => {
     expect(await addressTowards("127.0.0.1")).toBe("127.0.0.1");
   });
 
-  it("is our own on every network of ours", async () => {
+  it("is our own address on each local network", async () => {
     const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
     for (const { address, family } of own) {
       if (family === "IPv4") expect(await addressTowards(address)).toBe(address);
     }
   });
 
-  it("fails for a name that nobody knows", async () => {
+  it("fails for an unknown host name", async () => {
     await expect(addressTowards("no-such-machine.invalid")).rejects.toThrow(/no-such-machine/);
   });
 });

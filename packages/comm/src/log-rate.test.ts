@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { limitRate } from "./connection-log.js";
 import type { CommLogEntry } from "./types.js";
 
-it("lets a few pass, counts the rest, and begins anew", async () => {
+it("logs a few entries, counts the rest, and resets for the next window", async () => {
   const log: CommLogEntry[] = [];
   const sums: string[] = [];
   const limited = limitRate<CommLogEntry>({

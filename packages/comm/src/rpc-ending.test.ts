@@ -70,7 +70,7 @@ it("a server that does not answer a withdrawal is cut off", async () => {
   await connections[0]!.closed;
 });
 
-it("a connection that its call did not wait for serves the next", async () => {
+it("a connection that outlives its call is used by the next call", async () => {
   const { call, pool, connections } = await served({});
   const stop = new AbortController();
   const first = call("ping", { signal: stop.signal });

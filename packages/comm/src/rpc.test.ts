@@ -98,7 +98,7 @@ describe("serve", () => {
     expect(((error as RpcError).exception as Serialized).isAcme).toBe(true);
   });
 
-  it("names an unknown op, also one that every object has", async () => {
+  it("reports an unknown op, even one named like an Object property", async () => {
     const { address } = await served({});
     for (const op of ["fly", "toString", "__proto__"]) {
       await expect(pooled().call(address, { op })).rejects.toMatchObject({
@@ -108,7 +108,7 @@ describe("serve", () => {
     }
   });
 
-  it("tells the caller about a reply that has no wire form, and goes on", async () => {
+  it("reports a reply that cannot be encoded, and keeps serving", async () => {
     const { address } = await served({ bad: () => ({ at: new Date() }), good: () => 1 });
     const pool = pooled();
     await expect(pool.call(address, { op: "bad" })).rejects.toMatchObject({ code: "RPC_FAILED" });
@@ -116,7 +116,7 @@ describe("serve", () => {
     expect(pool.connectionCount).toBe(1);
   });
 
-  it("gives requests without reply no reply, keeps their order", async () => {
+  it("handles requests with reply: false in order, without replying", async () => {
     const seen: unknown[] = [];
     const { address } = await served({
       note: async (request) => {
@@ -158,7 +158,7 @@ describe("serve", () => {
     },
   );
 
-  it("hands a connection over, with what had arrived behind the request", async () => {
+  it("hands over a connection along with its unread messages", async () => {
     const taken: unknown[] = [];
     const { address, ends } = await served({
       register: async (_request, context) => {
@@ -239,7 +239,7 @@ describe("confirmation of a reply", () => {
     expect(pool.connectionCount).toBe(1);
   });
 
-  it("is reported missing when the caller goes or says something else", async () => {
+  it("is reported missing if the caller disconnects or sends something else", async () => {
     const acks: boolean[] = [];
     const { address, log } = await served(data(acks));
     const goes = await connect(address);
@@ -256,7 +256,7 @@ describe("confirmation of a reply", () => {
     expect(log.at(-1)?.message).toContain('bare "OK"');
   });
 
-  it("is passed over where nobody waits for it", async () => {
+  it("is ignored if the handler does not expect it", async () => {
     const { address } = await served({ ping: () => ({ status: "OK" }), pong: () => 1 });
     const pool = pooled();
     await pool.call(address, { op: "ping" }, { acknowledge: true });
@@ -305,7 +305,7 @@ describe("RpcPool", () => {
     expect(connections.length).toBe(50);
   });
 
-  it("fails those who wait to connect with a connection that fails, not with a call that ends", async () => {
+  it("fails waiting calls when connecting fails, but not when another call ends", async () => {
     const sockets: Socket[] = [];
     const silent = createServer((socket) => sockets.push(socket.on("error", () => {})));
     await once(silent.listen(0, "127.0.0.1"), "listening");
@@ -368,7 +368,7 @@ describe("RpcPool", () => {
     expect((await rest).map((one) => one.status)).toEqual(["rejected", "rejected"]);
   });
 
-  it("times out, drops that connection and works on", async () => {
+  it("drops the connection of a call that times out, and stays usable", async () => {
     const { address, connections } = await served({
       never: () => new Promise<null>(() => {}),
       ping: () => "pong",
@@ -440,7 +440,7 @@ describe("RpcPool", () => {
     expect(pool.connectionCount).toBe(1);
   });
 
-  it("does not take a message that nobody asked for as a reply", async () => {
+  it("does not mistake an unsolicited message for a reply", async () => {
     const server = await served({ ping: () => "pong" });
     const pool = pooled();
     await pool.call(server.address, { op: "ping" });
@@ -450,7 +450,7 @@ describe("RpcPool", () => {
     expect(server.connections.length).toBe(2);
   });
 
-  it("refuses a request without wire form before it takes a connection", async () => {
+  it("rejects a request that cannot be encoded before taking a connection", async () => {
     const pool = pooled();
     const request = { op: "x", f: () => 1 };
     await expect(pool.call("tcp://127.0.0.1:1", request)).rejects.toMatchObject({
@@ -459,7 +459,7 @@ describe("RpcPool", () => {
     expect(pool.connectionCount).toBe(0);
   });
 
-  it("frees its place when connecting fails", async () => {
+  it("frees its slot when connecting fails", async () => {
     const pool = pooled({ limits: { poolConnections: 1 } });
     for (let i = 0; i < 3; i++) {
       await expect(pool.call("inproc://nobody", { op: "x" })).rejects.toMatchObject({

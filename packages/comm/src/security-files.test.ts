@@ -40,7 +40,7 @@ it.each(["604", "640", "602"])("warns of a key of mode %s, once", (mode) => {
   expect(warnings[0]).toContain(`chmod 600 '${folder}/it'\\''s a key.pem'`);
 });
 
-it("looks at the certificate's file where the key is in there", () => {
+it("checks the certificate file if it contains the key", () => {
   const files = { tlsCaFile: write("ca.pem", "ca", 0o604) };
   readSecurity({ ...files, tlsCert: write("both.pem", keyText, 0o600) }, warn);
   expect(warnings).toEqual([]);
@@ -49,7 +49,7 @@ it("looks at the certificate's file where the key is in there", () => {
   expect(warnings).toEqual([expect.stringContaining(tlsCert)]);
 });
 
-it("says nothing of keys for their owner alone", () => {
+it("does not warn about keys that only their owner can read", () => {
   readSecurity({ ...publicFiles(), tlsKey: write("key.pem", keyText, 0o400) }, warn);
   expect(warnings).toEqual([]);
 });

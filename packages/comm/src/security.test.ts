@@ -36,7 +36,7 @@ async function host(scheme: string) {
 
 const events = (log: CommLogEntry[]): string[] => log.map((entry) => entry.event);
 
-it("survives a peer that announces more than 2 GiB, of which node would write anywhere", async () => {
+it("survives a frame above 2 GiB, for which Node would corrupt memory", async () => {
   const { listener, accepted } = await host("tls");
   const { host: ip, port } = parseAddress(listener.address);
   const checkServerIdentity = () => undefined;
@@ -140,7 +140,7 @@ describe("mixed up schemes", () => {
     await expect.poll(() => log.length).toBe(1);
   });
 
-  it("requireEncryption refuses plain transports but memory", async () => {
+  it("requireEncryption rejects plaintext transports except inproc", async () => {
     const strict = { ...security, requireEncryption: true };
     const onConnection = (): void => {};
     for (const scheme of ["tcp", "ws"]) {

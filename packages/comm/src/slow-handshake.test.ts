@@ -40,7 +40,7 @@ it("connects again after a listener has given up", async () => {
   connection.abort();
 });
 
-it("blames the load if that goes on", async () => {
+it("suggests overload if handshakes keep timing out", async () => {
   const address = await listenerThatGivesUp(Number.POSITIVE_INFINITY);
   await expect(connect(address, { security, limits, timeoutMs: 2_500 })).rejects.toThrow(
     "timed out after 2500 ms (the handshake timed out; is this machine or the other one overloaded?)",

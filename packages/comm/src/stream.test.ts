@@ -51,7 +51,7 @@ describe("Stream", () => {
     expect(far.batches.length).toBe(1);
   });
 
-  it("lets late messages leave with the next ones, in order", async () => {
+  it("sends late messages with the next flush, in order", async () => {
     const { near, far } = await streams();
     const before = near.stream.connection.counters.messagesSent;
     near.stream.pushLate([{ op: "x", i: 0 }], 100);
@@ -64,7 +64,7 @@ describe("Stream", () => {
     expect(far.batches.length).toBeLessThanOrEqual(2);
   });
 
-  it("sends late messages by themselves, and with the end of the stream", async () => {
+  it("sends late messages after their delay, or when the stream closes", async () => {
     const { near, far } = await streams();
     for (let i = 0; i < 3; i++) {
       near.stream.pushLate([{ op: "x", i }], 100);
@@ -76,7 +76,7 @@ describe("Stream", () => {
     expect(numbers(far)).toEqual([0, 1, 2, 3, undefined]);
   });
 
-  it("sends late messages in the shortest time that any of them has", async () => {
+  it("sends late messages by the earliest of their deadlines", async () => {
     const { near, far } = await streams();
     near.stream.pushLate([{ op: "x", i: 0 }], 60_000);
     near.stream.pushLate([{ op: "x", i: 1 }], 1);
@@ -102,7 +102,7 @@ describe("Stream", () => {
     }
   });
 
-  it("throws for a message without wire form and queues nothing of it", async () => {
+  it("throws for a message that cannot be encoded, and queues nothing", async () => {
     const { near, far } = await streams();
     near.stream.push({ op: "x", i: 0 });
     expect(() => near.stream.push({ op: "x", i: undefined })).toThrow(WireFormatError);
@@ -141,7 +141,7 @@ describe("Stream", () => {
     far.stream.push({ op: "too late" });
   });
 
-  it("tells when the peer just vanishes", async () => {
+  it("reports when the peer disappears", async () => {
     const { near, far } = await streams();
     near.stream.connection.abort();
     expect((await far.closed).by).not.toBe("us");

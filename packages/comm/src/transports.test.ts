@@ -126,7 +126,7 @@ describe.each(addresses)("%s", (address) => {
     expect(far.isOpen).toBe(false);
   });
 
-  it("refuses a message without wire form before anything is queued", async () => {
+  it("rejects a message that cannot be encoded before queuing anything", async () => {
     const { near, far } = await pair();
     const queued = near.writableLength;
     expect(() => near.send({ op: "x", at: new Date() })).toThrow(WireFormatError);
@@ -181,7 +181,7 @@ describe.each(addresses)("%s", (address) => {
     expect(far.counters.bytesReceived).toBe(near.counters.bytesSent);
   });
 
-  it("gives the callback first what had arrived before it was set", async () => {
+  it("first delivers the messages that arrived before the callback was set", async () => {
     const { near, far } = await pair();
     for (let i = 0; i < 10; i++) near.send(i);
     expect(await far.read()).toBe(0);
@@ -193,7 +193,7 @@ describe.each(addresses)("%s", (address) => {
 });
 
 describe("connecting", () => {
-  it("fails with the remedy where nobody listens", async () => {
+  it("fails with advice if nothing is listening", async () => {
     const listener = await listen("tcp://127.0.0.1:0", { onConnection: () => {} });
     await listener.close();
     await expect(connect(listener.address)).rejects.toMatchObject({

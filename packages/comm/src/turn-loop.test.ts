@@ -32,7 +32,7 @@ it("gives all events of one turn to one step", async () => {
   expect(loop.counters).toMatchObject({ steps: 2, events: 3 });
 });
 
-it("lets what else waits for the end of the turn go first", async () => {
+it("lets other end-of-turn callbacks run first", async () => {
   const seen: Seen = { batches: [], crashes: [] };
   const loop = loopOf(seen, () => null);
   loop.yield();
@@ -61,7 +61,7 @@ it("steps without events when the core wants to be woken", async () => {
   expect(steppedAtMs).toBeGreaterThan(atMs - 100);
 });
 
-it("stops at a crash and tells about it", async () => {
+it("stops and reports the error when a step throws", async () => {
   const seen: Seen = { batches: [], crashes: [] };
   const loop = loopOf(seen, () => null);
   loop.post(13);

@@ -14,7 +14,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const parse = (text: string) => plainValue(parseConfigText(text, "x.yaml"));
 
-it("looks in dask's places, then in ours", () => {
+it("searches Dask's locations and then acme's", () => {
   const env = { DASK_CONFIG: "/d", ACME_CONFIG: "/a", DASK_ROOT_CONFIG: "/opt/dask" };
   expect(configPlaces(env, "/home/ada").map((place) => place.path)).toEqual([
     "/opt/dask",
@@ -26,12 +26,12 @@ it("looks in dask's places, then in ours", () => {
   ]);
 });
 
-it("looks into the active Python environment, where sites put theirs", () => {
+it("searches the active Python environment", () => {
   const paths = configPlaces({ CONDA_PREFIX: "/opt/site" }, "/home/ada").map(({ path }) => path);
   expect(paths.slice(0, 3)).toEqual(["/etc/dask", "/opt/site/etc/dask", "/home/ada/.config/dask"]);
 });
 
-it("reads a place that is named twice once, where it was named last", () => {
+it("reads a location that is listed twice only at its last position", () => {
   const env = { DASK_CONFIG: "/same", ACME_CONFIG: "/same" };
   const places = configPlaces(env, "/home/ada");
   expect(places.filter((place) => place.path === "/same")).toEqual([
@@ -90,7 +90,7 @@ it("follows anchors and merges", () => {
   });
 });
 
-it("takes an empty file for no settings", () => {
+it("treats an empty file as having no settings", () => {
   expect(parse("")).toEqual({});
   expect(parse("# only a comment\n")).toEqual({});
 });
@@ -113,7 +113,7 @@ it.each([
   );
 });
 
-it("takes a file of comments for what it is, without reading YAML", () => {
+it("skips a file of comments without loading the YAML parser", () => {
   expect(parse("# distributed:\n\n   # a: 1\r\n\t# b: ]\n")).toEqual({});
   expect(parse("# a: 1\n \n b: 1 # c\n")).toEqual({ b: 1 });
 });

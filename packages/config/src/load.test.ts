@@ -65,7 +65,7 @@ it("treats - and _ in names as the same", () => {
   expect(config.get("a-b.c_d_e")).toBe(1);
 });
 
-it("answers with defaults, and refuses what is set nowhere", () => {
+it("returns fallbacks, and throws for a missing setting without one", () => {
   const config = loadConfig({ homeDir, env: env(), overrides: { a: { b: null } } });
   expect(config.get("x", 5)).toBe(5);
   expect(config.get("x", undefined)).toBeUndefined();

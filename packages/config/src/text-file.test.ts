@@ -14,11 +14,11 @@ it.each([
   ["UTF-16, the other order", big("\ufeffMüller\n")],
   ["UTF-16 without a mark", Buffer.from("Müller\n", "utf16le")],
   ["UTF-16 without a mark, the other order", big("Müller\n")],
-])("reads %s without a doubt", (_, bytes) => {
+])("reads %s without a warning", (_, bytes) => {
   expect(read(bytes)).toEqual({ text: "Müller\n", doubt: undefined });
 });
 
-it("reads Windows-1252, and says where it can be seen whether that is right", () => {
+it("reads Windows-1252, and quotes a line so that the user can check it", () => {
   const { text, doubt } = read(Buffer.from("sub-01\r\nM\xfcller \x80 \x93x\x94\r\n", "latin1"));
   expect(text).toBe("sub-01\r\nMüller € “x”\r\n");
   expect(doubt).toBe(
@@ -47,7 +47,7 @@ it("an empty file is an empty text", () => {
   expect(read(Buffer.from("\ufeff")).text).toBe("");
 });
 
-it("configuration may have doubtful letters in comments, not in settings", () => {
+it("with a guessed encoding, allows non-ASCII text in comments but not in settings", () => {
   const parse = (bytes: Buffer) => {
     const { text, doubt } = read(bytes);
     return plainValue(parseConfigText(text, "s.yaml", doubt));
@@ -75,13 +75,13 @@ it.each([
   ],
   ["another too late", "#\n#\n# coding: latin-1\n", "utf8"],
   ["another below code", "import os\n# coding: latin-1\n", "utf8"],
-] as const)("reads source of Python that begins with %s", (_, begin, encoding) => {
+] as const)("reads Python source that begins with %s", (_, begin, encoding) => {
   const source = `${begin}name = "Müller"\n`;
   const text = decodePython(Buffer.from(source, encoding), "m.py");
   expect(text).toBe(source.replace("\ufeff", ""));
 });
 
-it("reads source of Python in the encoding that it names", () => {
+it("reads Python source in its declared encoding", () => {
   const read = (name: string, ...codes: number[]) =>
     decodePython(Buffer.from([...Buffer.from(`#coding=${name}\n`), ...codes]), "m.py").slice(-2);
   expect(read("cp1252", 0x80, 0xfc)).toBe("€ü");
@@ -94,7 +94,7 @@ it.each([
   ["", /^this is not UTF-8, and its first line names no other .* as UTF-8 \(m\.py:2\)$/],
   ["# coding: ascii", /^this cannot be read as ascii, which it names .* as UTF-8 \(m\.py:2\)$/],
   ["# coding: klingon", /^this cannot be read as klingon, which it names .* as UTF-8 \(m\.py\)$/],
-])("refuses source of Python in another encoding than it says: %s", (begin, message) => {
+])("rejects Python source that is not in its declared encoding: %s", (begin, message) => {
   const refused = () => decodePython(Buffer.from(`${begin}\nname = "Müller"\n`, "latin1"), "m.py");
   expect(refused).toThrow(message);
   expect(refused).toThrow(expect.objectContaining({ code: "TEXT_ENCODING", file: "m.py" }));

@@ -37,7 +37,7 @@ describe("parseBytes", () => {
     expect(parseBytes(text)).toBe(bytes);
   });
 
-  it("takes shares of a whole when there is one", () => {
+  it("reads fractions of a given total", () => {
     const options = { wholeBytes: 8e9 };
     expect(parseBytes(0.5, options)).toBe(4e9);
     expect(parseBytes("0.25", options)).toBe(2e9);
@@ -129,7 +129,7 @@ it.each([
   expect(formatDuration(seconds * 1000)).toBe(text);
 });
 
-it("reads numbers where nothing is lost", () => {
+it("parses numbers only if no information is lost", () => {
   const texts = ["0", "-1.5", "+3", ".5", "3.", "1e21", "2E-7", "9007199254740991"];
   expect(texts.map(parseExactNumber)).toEqual([0, -1.5, 3, 0.5, 3, 1e21, 2e-7, 9007199254740991]);
   for (const text of ["", "007", "-01.5", "9007199254740993", "1e999", "1 2", "0x10", ".", "1,5"]) {

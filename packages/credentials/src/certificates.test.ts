@@ -11,7 +11,7 @@ import { makeCertificates, validityFrom } from "./certificates.js";
 
 const hourMs = 3_600_000;
 
-it("makes an authority and a certificate for both roles, since an hour ago, for a year", () => {
+it("creates a CA and a certificate for both roles, valid from an hour ago for a year", () => {
   const nowMs = Date.UTC(2031, 4, 6, 7, 8, 9);
   const { ca, cert, key } = makeCertificates("probe", validityFrom(nowMs));
   const authority = new X509Certificate(ca);
@@ -31,7 +31,7 @@ it("makes an authority and a certificate for both roles, since an hour ago, for 
   }
 });
 
-it("never gives a serial number, a key or an authority twice", () => {
+it("never repeats a serial number, key or authority", () => {
   const many = Array.from({ length: 20 }, () => makeCertificates("probe"));
   const parts = many.flatMap(({ ca, cert, key }) => [
     new X509Certificate(ca).serialNumber,

@@ -28,7 +28,7 @@ async function announce(directory: ClusterDirectory) {
   return { listener, source };
 }
 
-it("makes what is missing and gives it again when nobody has it", async () => {
+it("creates a missing directory, and reuses it when no scheduler holds it", async () => {
   useOwnHome();
   const first = await claimClusterDirectory("one");
   const second = await claimClusterDirectory("one");
@@ -49,7 +49,7 @@ it("refuses a name that a running scheduler has, and takes it over from one that
   expect(again.security).toEqual(directory.security);
 });
 
-it("takes no answer for a busy scheduler, unless its process is gone", async () => {
+it("treats a silent scheduler as busy, unless its process has exited", async () => {
   useOwnHome();
   const { files } = await claimClusterDirectory("one");
   const silent = createServer().listen(0, "127.0.0.1");
@@ -84,7 +84,7 @@ it("cannot see a scheduler that listens on the loopback of another machine", asy
   await expect(claimClusterDirectory("one")).rejects.toThrow(/on elsewhere.*rm .*scheduler\.json/);
 });
 
-it("does not trust what a job announced before it was started again", async () => {
+it("ignores a contact file written before its job was restarted", async () => {
   useOwnHome();
   const { files } = await claimClusterDirectory("one");
   const address = "tls://127.0.0.1:8786";
@@ -101,7 +101,7 @@ it("does not trust what a job announced before it was started again", async () =
   expect((await claimClusterDirectory("one", { job })).contact()).toBeNull();
 });
 
-it("does not keep certificates that only the scheduler before was given", async () => {
+it("does not keep certificates that were supplied to the previous scheduler", async () => {
   useOwnHome();
   const laboratory = makeCertificates("laboratory", validityFrom(Date.now()));
   const shared = await claimClusterDirectory("one", { certificates: laboratory });
@@ -132,7 +132,7 @@ it("makes new certificates in time and keeps the token", async () => {
   expect(listClusters()).toEqual(["one"]);
 });
 
-it("tells who runs, finds the cluster of an address, and forgets it", async () => {
+it("reads the contact, finds a cluster by address, and removes the contact", async () => {
   useOwnHome();
   const directory = await claimClusterDirectory("one");
   const { source } = await announce(directory);
@@ -159,7 +159,7 @@ it("lets only one of two schedulers announce itself", async () => {
   await expect(announce(directory)).rejects.toThrow(/another scheduler wrote it first/);
 });
 
-it("takes certificates that are given instead of its own, if they are good", async () => {
+it("uses supplied certificates if they are valid", async () => {
   useOwnHome();
   const own = await claimClusterDirectory("one");
   const nowMs = Date.now();

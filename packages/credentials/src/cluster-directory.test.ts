@@ -22,7 +22,7 @@ import { createPassingCluster } from "./passing-cluster.js";
 const hourMs = 3_600_000;
 const mode = (path: string) => (statSync(path).mode & 0o777).toString(8);
 
-it("makes a directory for its owner alone, and opens it by name and by path", () => {
+it("creates a private directory, and opens it by name and by path", () => {
   const clusters = useOwnHome();
   const made = createClusterDirectory("one");
   expect(made.folder).toBe(join(clusters, "one"));
@@ -46,7 +46,7 @@ it("shows neither key nor token when it is printed", () => {
   }
 });
 
-it("does not touch a directory that is there", () => {
+it("does not modify an existing directory", () => {
   useOwnHome();
   const { token } = createClusterDirectory("one");
   expect(() => createClusterDirectory("one")).toThrow(/already: choose another name/);
@@ -100,7 +100,7 @@ it("refuses symbolic links, for the folder and for a file", () => {
   expect(() => openClusterDirectory("one")).toThrow(/symbolic link/);
 });
 
-it("refuses what belongs to somebody else", () => {
+it("rejects credentials owned by another user", () => {
   // Whoever runs this owns the directory, so it is the own number that is changed.
   useOwnHome();
   createClusterDirectory("one");

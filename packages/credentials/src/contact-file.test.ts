@@ -19,14 +19,14 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-it("is for its owner alone, and leaves nothing beside it", () => {
+it("is private to its owner, and leaves no temporary file", () => {
   writeContactFile(path, source("tls"));
   expect(readdirSync(folder)).toEqual(["scheduler.json"]);
   expect(JSON.parse(readFileSync(path, "utf8"))).toMatchObject({ address: "tls://10.0.0.1:8786" });
   expect(readContactFile(path).id).toBe("S-1");
 });
 
-it("is not believed about an unencrypted scheduler if others can have written it", () => {
+it("is rejected for an unencrypted scheduler if others could have written it", () => {
   writeContactFile(path, source("tcp"));
   expect(readContactFile(path).address).toBe("tcp://10.0.0.1:8786");
   // As dask's scheduler leaves it where groups are private.
@@ -51,7 +51,7 @@ function belongsToAnother(path: string): number {
   return uid;
 }
 
-it("may be anybody's if the scheduler has to show its certificate", () => {
+it("may have any owner if the scheduler uses TLS", () => {
   writeContactFile(path, source("tls"));
   chmodSync(path, 0o666);
   expect(readContactFile(path).address).toBe("tls://10.0.0.1:8786");

@@ -35,7 +35,7 @@ it.each([
 const { username } = userInfo();
 const tunnel = (target: string) => `-L 8787:127.0.0.1:8787 ${username}@${target}`;
 
-it("says how to come from another machine, and nothing to those who sit at this one", () => {
+it("explains tunnelling to remote users only", () => {
   const here = dashboardOf({ ...contact, host: hostname() }, "t");
   const far = dashboardOf(contact, "t");
   expect(here).toEqual({ link: "http://127.0.0.1:8787/status?token=t", machine: hostname() });
@@ -47,6 +47,6 @@ it("says how to come from another machine, and nothing to those who sit at this 
   expect(wayToDashboard(far!, ssh)).toContain(`ssh -J ${username}@${hostname()} ${tunnel(away)}`);
 });
 
-it("knows no link where no HTTP is served", () => {
+it("returns no link without an HTTP server", () => {
   expect(dashboardOf({ ...contact, httpPort: null }, "t")).toBeNull();
 });

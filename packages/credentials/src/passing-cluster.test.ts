@@ -8,7 +8,7 @@ import { useOwnHome } from "./fixtures/own-home.js";
 import { createPassingCluster } from "./passing-cluster.js";
 import { listClusters } from "./places.js";
 
-it("goes when it is told to, again and again", () => {
+it("can be removed more than once", () => {
   useOwnHome();
   const cluster = createPassingCluster("local");
   expect(cluster.name).toMatch(new RegExp(`^local-[0-9a-f]{8}-${process.pid}-[0-9a-f]{8}$`));
@@ -18,7 +18,7 @@ it("goes when it is told to, again and again", () => {
   expect(listClusters()).toEqual([]);
 });
 
-it("sweeps those of dead processes of this machine, and no others", async () => {
+it("removes only the directories of dead processes on this machine", async () => {
   const clusters = useOwnHome();
   const { pid: dead } = spawnSync("true");
   const mine = createPassingCluster("local");

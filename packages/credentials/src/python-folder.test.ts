@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { pythonFolderEnvironment } from "./dask-environment.js";
 
-it("lets Python import from folders of this user alone", () => {
+it("lets Python import only from the user's own folders", () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-python-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   chmodSync(folder, 0o775);

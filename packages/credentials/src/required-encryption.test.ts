@@ -32,7 +32,7 @@ it("names the file and the line", async () => {
   await expect(refuseUnlessEncrypted([plain])).rejects.toThrow(`(${file}:3)`);
 });
 
-it("lets encrypted connections pass, and those that stay in a process", async () => {
+it("allows encrypted and in-process connections", async () => {
   vi.stubEnv(variable, "True");
   await refuseUnlessEncrypted(["tls://127.0.0.1:1", "wss://127.0.0.1:1", "inproc://here"]);
 });
@@ -42,7 +42,7 @@ it.each(["False", "None", "0"])("lets everything pass where it is %s", async (va
   await refuseUnlessEncrypted([plain]);
 });
 
-it("takes 1 for true as dask does, and refuses to guess", async () => {
+it("accepts 1 as true, like Dask, and rejects ambiguous values", async () => {
   vi.stubEnv(variable, "1");
   await expect(refuseUnlessEncrypted([plain])).rejects.toMatchObject({ code: "TLS_REQUIRED" });
   vi.stubEnv(variable, "maybe");

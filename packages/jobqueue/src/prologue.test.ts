@@ -29,7 +29,7 @@ function run(way: keyof typeof ways, prologue: readonly string[]) {
 }
 
 describe.each(["file", "argument", "eval", "sh"] as const)("run as %s", (way) => {
-  it("tells the lines that fail, and goes on", () => {
+  it("reports failing lines and continues", () => {
     const prologue = ["A=1 # it's one", "modul load x", "ls /none/x >/dev/null && A=2\n(exit 3)"];
     const { output, failures } = run(way, prologue);
     expect(output).toBe("worker 1");
@@ -40,7 +40,7 @@ describe.each(["file", "argument", "eval", "sh"] as const)("run as %s", (way) =>
     ]);
   });
 
-  it("says nothing of questions, nor of what fails inside of a sourced file", () => {
+  it("ignores test commands and failures inside sourced files", () => {
     const questions = ["echo a | grep -q b", "[ -f none ] && . ./none", "false || true"];
     const prologue = ["set -u", ...questions, ". ./profile"];
     expect(run(way, prologue)).toEqual({ output: "worker sourced", failures: [] });
@@ -59,7 +59,7 @@ describe.each(["file", "argument", "eval", "sh"] as const)("run as %s", (way) =>
   });
 });
 
-it.each(["file", "argument", "eval"] as const)("bash tells of lines in blocks: %s", (way) => {
+it.each(["file", "argument", "eval"] as const)("bash reports lines in blocks: %s", (way) => {
   const prologue = [
     "module() { return 4; }",
     "if true; then",

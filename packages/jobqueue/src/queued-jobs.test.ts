@@ -15,7 +15,7 @@ const queue = [
   "11|RUNNING|1700000000|N/A|node1|(null)|None",
 ].join("\n");
 
-it("puts in one line what is alike, and leaves out what is over or not ours", () => {
+it("groups identical jobs, and omits ended and foreign ones", () => {
   const jobs = groupJobs("slurm", parseSqueueText(queue));
   expect(
     jobs.map(({ name, cluster, state, reason, nodes, startMs }) => [

@@ -22,7 +22,7 @@ describe("the number of jobs", () => {
     expect(() => jobsFor(target, job)).toThrow(JobClusterError);
   });
 
-  it("refuses what it does not know, so that a slip of the pen ends no jobs", () => {
+  it("rejects unknown options, so that a typo cancels no jobs", () => {
     expect(() => jobsFor({ worker: 8 } as object, job)).toThrow(/^worker: .*perhaps workers/);
   });
 
@@ -46,7 +46,7 @@ describe("the rules of adapt()", () => {
     [{ maximumJobs: 0 }, [0, 0]],
   ])("%j: %j", (options, expected) => expect(bounds(options)).toEqual(expected));
 
-  it("takes dask's defaults, and what is said instead", () => {
+  it("uses Dask's defaults unless they are overridden", () => {
     expect(rulesFor({}, job)).toMatchObject({ intervalMs: 1_000, waitCount: 3 });
     expect(rulesFor({ waitCount: 1, patienceMs: 0 }, job)).toMatchObject({
       waitCount: 1,

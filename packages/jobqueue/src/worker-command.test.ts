@@ -46,7 +46,7 @@ describe("the worker's command", () => {
     ]);
   });
 
-  it("finds what is in the user's home", () => {
+  it("expands paths in the user's home", () => {
     const words = wordsOf(commandOf({ nodePath: "~/bin/node", localDirectory: "~" }), {});
     expect(words[0]).toBe("/home/ada/bin/node");
     expect(words[words.indexOf("--local-directory") + 1]).toBe("/home/ada");
@@ -57,7 +57,7 @@ describe("the worker's command", () => {
     expect(words).toContain(`--nthreads 2 --memory-limit ${4 * 2 ** 30} --nworkers 2`);
   });
 
-  it("passes on what is asked of workers, with the node's own variables", () => {
+  it("passes on worker options, leaving variables for the node to expand", () => {
     const words = wordsOf(
       commandOf({
         memory: false,
@@ -97,7 +97,7 @@ describe("the worker's command", () => {
     expect(words[words.indexOf("--name") + 1]).toBe("12_3");
   });
 
-  it("is 0 for a job of PBS that is no array", () => {
+  it("uses index 0 for a non-array PBS job", () => {
     const command = commandOf({}, drivers.pbs.slotExpression);
     const env = { PATH: process.env.PATH as string, PBS_JOBID: "12.head" };
     expect(wordsOf(command, env)).toContain("12_0");
@@ -151,7 +151,7 @@ describe("the command of Python workers", () => {
     expect(String(printed).trimEnd().split("\n")).toEqual([...words, ...words]);
   });
 
-  it("is there only if it is asked for, with a number", () => {
+  it("exists only if a number of Python workers is given", () => {
     expect(pythonCommand(jobOf({}), place)).toBeUndefined();
     expect(() => jobOf({ python: {} as never })).toThrow(/python.workers/);
   });

@@ -4,7 +4,7 @@ import { soloCommunicator } from "./communicator.js";
 
 const comm = soloCommunicator();
 
-test("a team of one has its own values, as arrays that are nobody else's", () => {
+test("a team of one returns its own values, copying typed arrays", () => {
   const mine = Float64Array.of(1, 2);
   const sum = comm.allreduce(mine);
   mine[0] = 9;

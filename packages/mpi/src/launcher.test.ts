@@ -35,7 +35,7 @@ test("srun --mpi=pmix looks for OpenMPI first", () => {
   expect(all.map(prefers)).toEqual([true, true, false, false]);
 });
 
-test("programs that a rank starts are no ranks", () => {
+test("programs started by a rank are not ranks", () => {
   const env = { PALS_RANKID: "2", ACME_WORLD_SIZE: "8", PALS_PING_PERIOD: "5" };
   expect(withoutLauncher(env)).toEqual({ PALS_PING_PERIOD: "5" });
 });

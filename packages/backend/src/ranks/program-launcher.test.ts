@@ -25,7 +25,7 @@ it.each([
   expect(launcherOfProgram(env)?.size).toBe(size);
 });
 
-it("takes a step without a terminal for a launcher", () => {
+it("treats a step without a terminal as a launcher", () => {
   // As SLURM starts a task: in a session of its own.
   const task = spawn("sleep", ["60"], { detached: true, stdio: "ignore" });
   onTestFinished(() => void task.kill());

@@ -12,7 +12,7 @@ import { fromPs, runIdentity } from "./run-identity.js";
 const launcher = (kind: "openmpi" | "pmi" | "slurm", rank = 1) =>
   ({ kind, rank, size: 3, localRank: rank }) as const;
 
-it("tells runs apart that are in one folder, and ranks of one run not", () => {
+it("gives each run in a folder its own id, shared by all its ranks", () => {
   const slurm = { SLURM_JOB_ID: "12", SLURM_STEP_ID: "0" };
   const openmpi = { PMIX_NAMESPACE: "218759169", SLURM_STEP_ID: "0" };
   const proxy = (port: string) => [
@@ -81,14 +81,14 @@ it("names the launcher's own option where cores are missing", () => {
   expect(boundTooTightly(launcher("pmi"), 16, cores(8))).toMatch(/give a smaller threadsPerRank$/);
 });
 
-it("names calls as people count them", () => {
+it("describes task keys as call numbers", () => {
   const run = "0123456789abcdef0123456789abcdef";
   expect(callNamed(`simulate-${run}-17`)).toBe("call 17 of simulate");
   expect(callNamed(`a-b-${run}-17+3-try2`)).toBe("one of the calls 17 to 20 of a-b");
   expect(callNamed("else")).toBe("else");
 });
 
-it("says how many ranks came in time, and keeps its file from another run", async () => {
+it("reports how many ranks connected in time, and protects its file from other runs", async () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const meeting = { path: join(folder, "meeting.json"), run: "12.0", timeoutMs: 50 };

@@ -87,7 +87,7 @@ it("refuses a call that fits no node, and says what the nodes have", () => {
   );
 });
 
-it("names the largest request of a call whose worker's memory costs no room", () => {
+it("suggests the largest memory per call at which worker overhead costs no slot", () => {
   const call = (mib: number) =>
     ({ needs: { memoryBytes: (mib + 200) * MiB }, advice: "shell" }) as const;
   const node = nodes.slice(1, 2);

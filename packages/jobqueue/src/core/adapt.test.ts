@@ -44,7 +44,7 @@ describe("growing", () => {
     expect(bench.submit(bench.do({ type: "wished", workers, pythonWorkers }))).toHaveLength(jobs);
   });
 
-  it("submits at once what is wished for, within the bounds", () => {
+  it("submits up to the target at once, within the bounds", () => {
     const bench = adapting({ minimumJobs: 1, maximumJobs: 4 });
     expect(wish(bench, 0).submit).toEqual([{ submission: 0, count: 1 }]);
     const out = wish(bench, 100);
@@ -67,7 +67,7 @@ describe("growing", () => {
     expect(bench.do().wish).toBeNull();
   });
 
-  it("submits no more while others wait for long, and goes on when they run", () => {
+  it("stops submitting while jobs are pending for long, and resumes when they run", () => {
     const bench = adapting({ patienceMs: 30_000 });
     const refs = bench.submit(wish(bench, 2));
     expect(bench.submit(wish(bench, 3))).toHaveLength(1);
@@ -83,7 +83,7 @@ describe("growing", () => {
 });
 
 describe("shrinking", () => {
-  it("waits until fewer were wished for several times in a row, and takes the most of these", () => {
+  it("waits for several lower targets in a row, and uses the highest", () => {
     const { bench } = settled(4);
     wish(bench, 4);
     expect(wish(bench, 1).whoGoes).toBeNull();
@@ -93,7 +93,7 @@ describe("shrinking", () => {
     expect(wish(bench, 1).whoGoes).toBeNull();
   });
 
-  it("is not so soon after growing", () => {
+  it("waits for the cooldown after growing", () => {
     const { bench, refs } = settled(2, { cooldownMs: 10_000 });
     bench.runs([...refs, ...bench.submit(wish(bench, 4))]);
     for (let i = 0; i < 8; i++) expect(wish(bench, 0).whoGoes).toBeNull();
@@ -101,7 +101,7 @@ describe("shrinking", () => {
     expect(bench.state.adapting?.asksWhoGoes).toBe(true);
   });
 
-  it("lets whole jobs go, the least missed first, and asks for no replacement", () => {
+  it("retires whole jobs, least useful first, without replacing them", () => {
     const { bench, refs } = settled(3, {}, 2);
     for (let i = 0; i < 3; i++) wish(bench, 2);
     const [a, b, c] = refs.map((ref) => addresses(bench, ref)) as [string[], string[], string[]];
@@ -135,7 +135,7 @@ describe("shrinking", () => {
     expect(bench.wait(bench.state.limits.exitMs + 1).cancel).toEqual([refs[1]]);
   });
 
-  it("goes on with a job that is wished for again before anybody was asked to go", () => {
+  it("keeps a job if the target rises again before it is retired", () => {
     const { bench, refs } = settled(2);
     for (let i = 0; i < 3; i++) wish(bench, 0);
     wish(bench, 2);
@@ -143,7 +143,7 @@ describe("shrinking", () => {
     expect(bench.do({ type: "who-goes", workers }).retire).toEqual([]);
   });
 
-  it("leaves in the queue what waits there until it was not wished for long enough", () => {
+  it("keeps pending jobs until they have been unneeded for long enough", () => {
     const bench = adapting({ patienceMs: 5_000, minimumJobs: 1 });
     bench.runs(bench.submit(wish(bench, 1)));
     const waiting = bench.submit(wish(bench, 4));
@@ -157,8 +157,8 @@ describe("shrinking", () => {
   });
 });
 
-describe("the end of it", () => {
-  it("is a scale()", () => {
+describe("adaptive scaling", () => {
+  it("ends with scale()", () => {
     const { bench } = settled(2);
     bench.do({ type: "scale", requestId: 1, jobs: 2 });
     bench.nowMs += 60_000;
@@ -166,14 +166,14 @@ describe("the end of it", () => {
     expect(bench.do({ type: "wished", workers: 9 }).submit).toEqual([]);
   });
 
-  it("is when nobody wants it any more; what is there stays", () => {
+  it("ends when it is stopped, and keeps the existing jobs", () => {
     const { bench } = settled(2);
     bench.do({ type: "adapt", rules: null });
     expect(bench.wait(60_000).wish).toBeNull();
     expect(bench.phases()).toEqual(["up", "up"]);
   });
 
-  it("is when the cluster ends, without a look at the work ever after", () => {
+  it("ends when the cluster closes, and requests no more targets", () => {
     const { bench, refs } = settled(1);
     for (let i = 0; i < 3; i++) wish(bench, 0);
     bench.do({ type: "close", requestId: 1, drain: true });
@@ -187,7 +187,7 @@ describe("the end of it", () => {
     }
   });
 
-  it("is not a farewell that was thought better of", () => {
+  it("continues after an aborted detach", () => {
     const { bench } = settled(1);
     bench.do({ type: "detach", requestId: 1 });
     expect(bench.do({ type: "wished", workers: 9 }).notifications).toEqual([]);
@@ -195,7 +195,7 @@ describe("the end of it", () => {
     expect(bench.wait(1_500).wish).toBe(adaptDefaults.targetDurationMs);
   });
 
-  it("is a request that can never be met: told once, and nothing is submitted again", () => {
+  it("stops submitting after an impossible request, and reports it once", () => {
     const bench = adapting();
     const refs = bench.submit(wish(bench, 2));
     bench.do({ type: "wait", requestId: 7, workers: 1, timeoutMs: null });
@@ -213,7 +213,7 @@ describe("the end of it", () => {
     expect(wish(bench, 2).submit).toHaveLength(1);
   });
 
-  it("is when every job fails", () => {
+  it("stops submitting when every job fails", () => {
     const bench = adapting();
     for (let i = 0; i < 40; i++) {
       for (const ref of bench.submit(wish(bench, 1))) {
@@ -226,7 +226,7 @@ describe("the end of it", () => {
   });
 });
 
-it("hands over what is left of a job that has lost some of its workers", () => {
+it("drains the remaining workers of a job that has lost some", () => {
   const { bench, refs } = running(1, { processes: 2 });
   const [ref] = refs as [JobRef];
   bench.workers.set(slotName(ref), [idle("tls://rest", 1e6)]);
@@ -238,7 +238,7 @@ it("hands over what is left of a job that has lost some of its workers", () => {
   expect(out.submit).toEqual([{ submission: 1, count: 1 }]);
 });
 
-it("tells of workers that come and go", () => {
+it("reports workers that join and leave", () => {
   const bench = new Bench();
   const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 }));
   const [ref] = refs as [JobRef];

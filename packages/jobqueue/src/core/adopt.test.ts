@@ -37,7 +37,7 @@ function bench() {
   return { state, at, phases };
 }
 
-it("tells the scheduler anew what there is to say of workers", () => {
+it("sends the scheduler a new forecast", () => {
   const { at } = bench();
   at(1_000, { type: "adopt", jobs: 1, found: found.slice(0, 1) });
   const bySlot = new Map([["7_0", [sight]]]);
@@ -45,7 +45,7 @@ it("tells the scheduler anew what there is to say of workers", () => {
   expect(out.forecast).toEqual({ coming: 0, why: "", never: false });
 });
 
-it("asks the queue for adopted jobs, and replaces those that are over meanwhile", () => {
+it("polls adopted jobs, and replaces those that have ended", () => {
   const { at, phases } = bench();
   const first = at(1_000, { type: "adopt", jobs: 2, found });
   expect([first.poll, first.submit]).toEqual([true, []]);
@@ -57,7 +57,7 @@ it("asks the queue for adopted jobs, and replaces those that are over meanwhile"
   expect(at(5_000).submit).toEqual([{ submission: 1, count: 1 }]);
 });
 
-it("is left once nothing is under way, and begins nothing more", () => {
+it("detaches once nothing is in progress, and starts nothing new", () => {
   const { at } = bench();
   const [{ submission } = { submission: -1 }] = at(1_000, {
     type: "scale",
@@ -71,14 +71,14 @@ it("is left once nothing is under way, and begins nothing more", () => {
   expect([gone.submit, gone.replies]).toEqual([[], []]);
 });
 
-it("goes on as before when nobody waits for that any more", () => {
+it("continues as before if the detach request is aborted", () => {
   const { at } = bench();
   at(1_000, { type: "scale", requestId: 1, jobs: 1 }, { type: "detach", requestId: 2 });
   const out = at(1_100, { type: "request-gone", requestId: 2 });
   expect(out.submit).toEqual([{ submission: 0, count: 1 }]);
 });
 
-it("is not left while it is being closed", () => {
+it("does not detach while closing", () => {
   const { at } = bench();
   at(1_000, { type: "adopt", jobs: 1, found: found.slice(0, 1) });
   at(1_100, { type: "close", requestId: 1, drain: false });
@@ -104,13 +104,13 @@ describe("a submission without an answer", () => {
     for (const index of [0, 1]) bench.say({ jobId, index }, { comment: tag });
   };
 
-  it("is repeated when the queue has nothing of it", () => {
+  it("is repeated if its jobs are not in the queue", () => {
     const bench = unanswered();
     expect(bench.wait(10_000)).toMatchObject({ poll: true, submit: [] });
     expect(bench.poll().submit).toEqual([{ submission: 1, count: 2 }]);
   });
 
-  it("is not when its jobs are there all the same: they are ours", () => {
+  it("is not repeated if its jobs appear, which are adopted", () => {
     const bench = unanswered();
     bench.wait(10_000);
     appear(bench, "12");
@@ -120,7 +120,7 @@ describe("a submission without an answer", () => {
     expect(bench.phases()).toEqual(["queued", "queued"]);
   });
 
-  it("gives up what comes after it was repeated", () => {
+  it("cancels surplus jobs that appear after it was repeated", () => {
     const bench = unanswered();
     bench.wait(10_000);
     const refs = bench.submit(bench.poll());
@@ -131,7 +131,7 @@ describe("a submission without an answer", () => {
     expect(bench.poll().cancel.map(({ jobId }) => jobId)).toEqual(["99", "99"]);
   });
 
-  it("leaves nothing when the cluster is closed before that is known", () => {
+  it("leaves no jobs if the cluster closes before the outcome is known", () => {
     const bench = unanswered();
     expect(bench.do({ type: "close", requestId: 2, drain: false }).finished).toBe(false);
     expect(bench.wait(10_000)).toMatchObject({ finished: false, poll: true });

@@ -6,7 +6,7 @@ import { Bench, running } from "./fixtures/bench.js";
 import { slotName } from "./state.js";
 
 describe("a queue that forgets jobs as soon as they have ended", () => {
-  it("has any number of them replaced that worked, whatever ended them", () => {
+  it("has working jobs replaced without limit, however they ended", () => {
     const { bench, refs } = running(5);
     for (const ref of refs) bench.statuses.delete(slotName(ref));
     bench.workers.clear();
@@ -16,7 +16,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     expect(out.submit).toEqual([{ submission: 1, count: 5 }]);
   });
 
-  it("has no others submitted when one after another ends before its workers are here", () => {
+  it("gets no more jobs after several end before their workers connect", () => {
     const bench = new Bench();
     let out = bench.do({ type: "scale", requestId: 1, jobs: 4 });
     const refs = bench.submit(out);
@@ -42,7 +42,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     expect(bench.poll().notifications).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
   });
 
-  it("need not say when a job ends: that was asked for", () => {
+  it("need not report end times, which follow from the requested walltime", () => {
     const { bench, refs } = running(1, { walltimeMs: 3_600_000 });
     const [ref] = refs as [JobRef];
     bench.say(ref, { startMs: bench.nowMs });

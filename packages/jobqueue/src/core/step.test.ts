@@ -18,7 +18,7 @@ describe("growing", () => {
     expect(done.submit).toEqual([]);
   });
 
-  it("refuses with what the batch system said, and does not try again", () => {
+  it("fails with the batch system's message, and does not retry", () => {
     const bench = new Bench();
     bench.do({ type: "scale", requestId: 1, jobs: 8 });
     const out = bench.do({
@@ -33,7 +33,7 @@ describe("growing", () => {
   });
 });
 
-describe("where only so many jobs are allowed", () => {
+describe("with a job quota", () => {
   /** Answers submissions as a site does that allows so many in all, and so many in one array. */
   function allow(bench: Bench, out: ReconcileOutbox, most: number, atOnce = most): ReconcileOutbox {
     let last = out;
@@ -55,7 +55,7 @@ describe("where only so many jobs are allowed", () => {
     return last;
   }
 
-  it("takes what it gets, says so once, and asks for the rest as jobs end", () => {
+  it("submits as many as allowed, warns once, and submits the rest as jobs end", () => {
     const bench = new Bench();
     const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 100 }), 37);
     expect(out.replies).toEqual([{ requestId: 1, type: "done" }]);
@@ -69,7 +69,7 @@ describe("where only so many jobs are allowed", () => {
     expect(bench.phases()).toHaveLength(100);
   });
 
-  it("makes more than one array where one may not be so long", () => {
+  it("submits several arrays if their size is limited", () => {
     const bench = new Bench();
     const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 100 }), 1_000, 10);
     expect(out.replies).toEqual([{ requestId: 1, type: "done" }]);
@@ -77,7 +77,7 @@ describe("where only so many jobs are allowed", () => {
     expect(bench.phases()).toHaveLength(100);
   });
 
-  it("tries one of many single jobs where arrays are not known", () => {
+  it("probes with a single job if arrays are not supported", () => {
     const bench = new Bench({ limits: { arraySize: 1 } });
     const out = bench.do({ type: "scale", requestId: 1, jobs: 5 });
     expect(out.submit).toHaveLength(5);
@@ -92,7 +92,7 @@ describe("where only so many jobs are allowed", () => {
     expect(bench.phases()).toHaveLength(3);
   });
 
-  it("waits for room where other clusters of the map may have all jobs", () => {
+  it("waits for room if the map's other clusters may be using the quota", () => {
     const bench = new Bench({ limits: { sharesQuota: true } });
     const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 8 }), 0);
     expect(out.replies).toEqual([{ requestId: 1, type: "done" }]);
@@ -108,7 +108,7 @@ describe("where only so many jobs are allowed", () => {
 });
 
 describe("shrinking", () => {
-  it("takes what waits first, then drains who holds least, and cancels nobody who left", () => {
+  it("cancels pending jobs first, then drains the least loaded without cancelling", () => {
     const { bench, refs } = running(3);
     const [big, small] = refs as [JobRef, JobRef, JobRef];
     bench.workers.set(slotName(big), [idle("tls://big", 1e9)]);
@@ -128,7 +128,7 @@ describe("shrinking", () => {
     expect(bench.phases()).toEqual(["up"]);
   });
 
-  it("cancels a job whose workers left but that stays", () => {
+  it("cancels a job that keeps running after its workers have left", () => {
     const { bench } = running(2);
     const [retire] = bench.do({ type: "scale", requestId: 2, jobs: 1 }).retire;
     bench.do({ type: "retired", slot: retire?.slot as number, ok: true });
@@ -136,7 +136,7 @@ describe("shrinking", () => {
     expect(bench.wait(2_000).cancel).toHaveLength(1);
   });
 
-  it("cancels, once it has a name, what was given up while it was submitted", () => {
+  it("cancels a job that was dropped during submission once it has an id", () => {
     const bench = new Bench();
     bench.do({ type: "scale", requestId: 1, jobs: 1 });
     bench.do({ type: "scale", requestId: 2, jobs: 0 });
@@ -145,7 +145,7 @@ describe("shrinking", () => {
   });
 });
 
-describe("what goes wrong", () => {
+describe("failures", () => {
   it("replaces a job that somebody killed", () => {
     const { bench, refs } = running(2);
     bench.say(refs[0] as JobRef, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
@@ -172,7 +172,7 @@ describe("what goes wrong", () => {
     expect(bench.state.failures).toHaveLength(1);
   });
 
-  it("takes the replacement back when the ending job was only started again", () => {
+  it("cancels the replacement if the ending job was only requeued", () => {
     const { bench, refs } = running(2);
     bench.say(refs[0] as JobRef, { state: "ending", word: "COMPLETING" });
     const more = bench.submit(bench.poll());
@@ -180,7 +180,7 @@ describe("what goes wrong", () => {
     expect(bench.poll().cancel).toEqual(more);
   });
 
-  it("lets a job keep its name that the batch system starts again", () => {
+  it("keeps the name of a requeued job", () => {
     const { bench, refs } = running(2, { requeues: true });
     const [first] = refs as [JobRef, JobRef];
     bench.workers.delete(slotName(first));
@@ -195,7 +195,7 @@ describe("what goes wrong", () => {
     expect(bench.phases()).toEqual(["up", "up"]);
   });
 
-  it("leaves a preempted job its workers when the batch system starts it again", () => {
+  it("does not retire the workers of a preempted job that will be requeued", () => {
     for (const requeues of [true, false]) {
       const { bench, refs } = running(2, { requeues });
       const [first] = refs as [JobRef, JobRef];
@@ -207,7 +207,7 @@ describe("what goes wrong", () => {
     }
   });
 
-  it("does so although the queue was not asked between its start and its preemption", () => {
+  it("detects a preemption even without a poll since the job started", () => {
     const bench = new Bench({ requeues: true });
     const [ref] = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 })) as [JobRef];
     bench.workers.set(slotName(ref), [idle("tcp://first")]);
@@ -218,7 +218,7 @@ describe("what goes wrong", () => {
     expect([out.submit, out.retire]).toEqual([[], []]);
   });
 
-  it("asks the queue at once when workers are away", () => {
+  it("polls the queue at once when workers disconnect", () => {
     const { bench, refs } = running(2);
     const steady = bench.poll();
     expect((steady.wakeAtMs as number) - bench.nowMs).toBe(30_000);
@@ -227,7 +227,7 @@ describe("what goes wrong", () => {
     expect(bench.wait(1_000).poll).toBe(true);
   });
 
-  it("replaces a job that has fallen silent although it runs for the batch system", () => {
+  it("replaces a silent job that the batch system still reports as running", () => {
     const { bench, refs } = running(2);
     bench.workers.delete(slotName(refs[0] as JobRef));
     bench.see();
@@ -237,7 +237,7 @@ describe("what goes wrong", () => {
     expect(out.submit).toEqual([{ submission: 1, count: 1 }]);
   });
 
-  it("gives up a job whose workers never come, and asks what it said", () => {
+  it("cancels a job whose workers never connect, and reads its output", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 }));
     bench.say(refs[0] as JobRef, { state: "running", word: "RUNNING" });
@@ -256,7 +256,7 @@ describe("what goes wrong", () => {
     expect(texts.filter((text) => text.startsWith("job "))).toEqual([]);
   });
 
-  it("stops submitting when jobs fail one after another, and tells who waits", () => {
+  it("stops submitting after repeated failures, and informs waiting callers", () => {
     const bench = new Bench();
     let out = bench.do({ type: "scale", requestId: 1, jobs: 1 });
     bench.do({ type: "wait", requestId: 9, workers: 1, timeoutMs: null });
@@ -294,7 +294,7 @@ describe("what goes wrong", () => {
     expect(bench.wait(600_000).submit).toEqual([]);
   });
 
-  it("replaces at once what had workers and has vanished", () => {
+  it("immediately replaces a vanished job that had workers", () => {
     const { bench } = running(1);
     bench.statuses.clear();
     bench.nowMs += 1_000;
@@ -303,7 +303,7 @@ describe("what goes wrong", () => {
     expect(out.tail).toEqual([]);
   });
 
-  it("tells who has waited in vain how the jobs before those of now ended", () => {
+  it("mentions earlier job failures when a wait times out", () => {
     const bench = new Bench();
     const [ref] = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 })) as [JobRef];
     bench.do({ type: "wait", requestId: 2, workers: 1, timeoutMs: 5_000 });
@@ -316,7 +316,7 @@ describe("what goes wrong", () => {
     expect(reply).toHaveProperty("message", expect.stringMatching(/ended: failed.*\n.*ib7$/));
   });
 
-  it("believes a busy controller only after a while that it knows nothing of a new job", () => {
+  it("allows a busy controller some time to list a new job", () => {
     const bench = new Bench();
     bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 }));
     bench.statuses.clear();
@@ -328,7 +328,7 @@ describe("what goes wrong", () => {
     expect(bench.phases()).toEqual([]);
   });
 
-  it("keeps everything while the controller does not answer, and asks ever more seldom", () => {
+  it("keeps all jobs and backs off while the controller does not answer", () => {
     const { bench } = running(2);
     const pauses: number[] = [];
     for (let i = 0; i < 6; i++) {
@@ -343,7 +343,7 @@ describe("what goes wrong", () => {
 });
 
 describe("requests that can never run", () => {
-  it("are told to who waits, in the queue's words", () => {
+  it("are reported to waiting callers with the queue's reason", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 2 }));
     bench.do({ type: "wait", requestId: 2, workers: 2, timeoutMs: 60_000 });
@@ -353,7 +353,7 @@ describe("requests that can never run", () => {
     expect(JSON.stringify(out.replies)).toContain("PartitionConfig");
   });
 
-  it("are told to the scheduler, for those who wait elsewhere, until all is well", () => {
+  it("are reported to the scheduler until they are resolved", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 2 }));
     const [first, second] = refs as [JobRef, JobRef];
@@ -388,7 +388,7 @@ describe("time limits", () => {
   const hourMs = 3_600_000;
   const minuteMs = 60_000;
 
-  it("lets a job begin nothing that it could not finish, and then have its time", () => {
+  it("starts no task that a job cannot finish, but lets running tasks continue", () => {
     const { bench, refs } = running(1);
     const endMs = bench.nowMs + hourMs;
     bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs });
@@ -414,7 +414,7 @@ describe("time limits", () => {
     expect([see(0).cancel, bench.phases()]).toEqual([[], ["draining", "queued"]]);
   });
 
-  it("has another job take over when one waits with results and no time for more", () => {
+  it("replaces a job that holds results and has no time for more tasks", () => {
     const { bench, refs } = running(1);
     bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
     bench.poll();
@@ -430,7 +430,7 @@ describe("time limits", () => {
     expect([out.submit.length, out.cancel]).toEqual([1, []]);
   });
 
-  it("tries what takes longer than any job may run, and says so once", () => {
+  it("attempts tasks that seem too long for any job, and warns once", () => {
     const { bench, refs } = running(1);
     bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
     bench.poll();
@@ -456,8 +456,8 @@ describe("time limits", () => {
   });
 });
 
-describe("the end", () => {
-  it("cancels what waits and what runs by one command, and is over when the queue is empty", () => {
+describe("closing", () => {
+  it("cancels all jobs with one command, and finishes when the queue is empty", () => {
     const { bench, refs } = running(2);
     const more = bench.submit(bench.do({ type: "scale", requestId: 2, jobs: 4 }));
     const out = bench.do({ type: "close", requestId: 3, drain: false });

@@ -129,7 +129,7 @@ describe.each(Object.entries(examples))("%s", (_, { system, settings, script }) 
     if (script[0] !== "") expect(lines[0]).toBe(script[0]);
   });
 
-  it("has nothing else but what is named", () => {
+  it("has no extra lines except the listed ones", () => {
     const more = lines.filter((line) => !script.includes(line));
     const known = [...ours[system], threadLimit, clock.ours];
     const rest = more.filter((line) => !isNamed(line, known));

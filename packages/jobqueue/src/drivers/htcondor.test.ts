@@ -25,7 +25,7 @@ describe("condor_q -json", () => {
     ["cannot write", "21", 0, { state: "held", isHopeless: true }],
     ["waits", "22", 0, { state: "pending", reason: "", comment: "acme:x", startMs: null }],
     ["was held by its user", "22", 1, { state: "held", isHopeless: false }],
-  ])("tells of a job that %s", (_, jobId, index, expected) => {
+  ])("parses a job that %s", (_, jobId, index, expected) => {
     const job = jobs.find(({ ref }) => ref.jobId === jobId && ref.index === index);
     expect(job).toMatchObject(expected);
   });
@@ -37,7 +37,7 @@ describe("condor_q -json", () => {
     );
   });
 
-  it("is nothing at all where there are no jobs, and no answer when it is cut", () => {
+  it("accepts empty output as no jobs, and rejects truncated output", () => {
     expect(htcondor.parsePoll("\n")).toEqual([]);
     const refused = expect.objectContaining({ code: "BATCH_OUTPUT" });
     expect(() => htcondor.parsePoll("[ {")).toThrow(refused);
@@ -76,7 +76,7 @@ Step   Matched   Drained  Condition
   expect(htcondor.prospects?.whyNever(analysis(2))).toBeNull();
 });
 
-it("knows the jobs of a submission", () => {
+it("parses the job ids of a submission", () => {
   const stdout = "WARNING: something\n12.0 - 12.2\n";
   expect(htcondor.parseSubmit(stdout, 3)).toEqual(
     [0, 1, 2].map((index) => ({ jobId: "12", index })),
@@ -117,7 +117,7 @@ describe("a submit description", () => {
     return [...words].map(([, quoted, plain]) => quoted?.replaceAll("''", "'") ?? plain ?? "");
   };
 
-  it("has the shell do what users write, line by line", () => {
+  it("passes the user's lines to the shell unchanged", () => {
     const jobScriptPrologue = [
       "# nothing; in a comment",
       'if [ $((1 + 1)) = 2 ]; then\n  WORD=$(echo "it\'s  $NAME")',
@@ -132,7 +132,7 @@ describe("a submit description", () => {
     expect(text.toString()).toBe(`it's  a 'b' "c" $d as 12_3 with 0\n${userInfo().homedir}\n`);
   });
 
-  it("takes what a site has for HTCondor, the last of the same name at the place of the first", () => {
+  it("merges site directives, keeping a key's first position and last value", () => {
     const settings = { "job-extra-directives": { RequestCpus: 3, "+Site": '"north"' } };
     const lines = scriptOf({ jobDirectivesSkip: ["Log"] }, "worker", settings).split("\n");
     expect(lines.filter((line) => line.startsWith("RequestCpus"))).toEqual(["RequestCpus = 3"]);

@@ -18,7 +18,7 @@ describe("reading", () => {
     expect(parseRanges(text)).toEqual(indices);
   });
 
-  it("does not fill the memory for a range that no batch system has", () => {
+  it("rejects an absurdly large range without allocating it", () => {
     expect(parseRanges("0-99999999999")).toBeNull();
   });
 });

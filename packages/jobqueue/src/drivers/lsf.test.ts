@@ -33,11 +33,11 @@ describe("bjobs", () => {
     [7, { state: "running", word: "SSUSP", startMs: Date.parse("2026-02-08T10:31") }],
     [8, { state: "ended", outcome: "out-of-memory" }],
     [9, { state: "ended", outcome: "cancelled", reason: "TERM_OWNER: job killed by owner" }],
-  ])("tells of element %i", (index, expected) => {
+  ])("parses element %i", (index, expected) => {
     expect(jobs[index - 1]).toMatchObject({ ref: { jobId: "4242", index }, ...expected });
   });
 
-  it("knows a job that is no array, and until when one may run", () => {
+  it("parses a non-array job and its time limit", () => {
     expect(jobs.at(-1)).toMatchObject({ ref: { jobId: "4243", index: null }, state: "running" });
     const { startMs, endMs } = jobs[0] as { startMs: number; endMs: number };
     expect(startMs).toBe(Date.parse("2026-02-08T10:31:17"));
@@ -52,12 +52,12 @@ describe("bjobs", () => {
     });
   });
 
-  it("has no jobs when there are none, and a job without a number is no answer", () => {
+  it("accepts an empty list, and rejects a job without an id", () => {
     expect(lsf.parsePoll("")).toEqual([]);
     expect(() => lsf.parsePoll("?^RUN^-^-^-^-^-^-^-\n")).toThrow(refused);
   });
 
-  it("is asked for all elements at once, and for less where it knows less", () => {
+  it("queries all elements at once, with fewer fields for older versions", () => {
     const { argv, forgives } = lsf.poll(refs);
     expect(argv.at(-1)).toBe("4242");
     expect(argv[4]).toMatch(/^jobid stat .* job_name pend_reason delimiter='\^'$/);
@@ -67,7 +67,7 @@ describe("bjobs", () => {
 });
 
 describe("bsub and bkill", () => {
-  it("make an array by its name, and end elements of it", () => {
+  it("submit an array through the job name, and cancel its elements", () => {
     expect(lsf.submit("#!/bin/sh\n", 3, jobOf({}))).toMatchObject({
       argv: ["bsub", "-J", "acme-worker[1-3]"],
       stdin: "#!/bin/sh\n",
@@ -76,7 +76,7 @@ describe("bsub and bkill", () => {
     expect(lsf.cancel(refs)[0]?.argv).toEqual(["bkill", "4242[1-3,7]"]);
   });
 
-  it("tell the number of a job", () => {
+  it("report the job id", () => {
     const stdout = "Welcome!\nJob <4242> is submitted to default queue <normal>.\n";
     expect(lsf.parseSubmit(stdout, 2)).toEqual(refs.slice(0, 2));
     expect(() => lsf.parseSubmit("Request aborted by esub.\n", 1)).toThrow(refused);

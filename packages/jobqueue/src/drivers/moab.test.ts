@@ -22,16 +22,16 @@ describe("showq --xml", () => {
     ["Moab.42", 2, { state: "pending", startMs: null, endMs: null }],
     ["Moab.42", 3, { state: "held", word: "UserHold" }],
     ["Moab.42", 4, { state: "held", word: "Deferred" }],
-  ])("tells of %s, element %j", (jobId, index, expected) => {
+  ])("parses %s, element %j", (jobId, index, expected) => {
     const found = jobs.find(({ ref }) => ref.jobId === jobId && ref.index === index);
     expect(found).toMatchObject(expected);
   });
 
-  it("says until when a job may run", () => {
+  it("reports a job's time limit", () => {
     expect(jobs[0]?.endMs).toBe(1_771_199_400_000 + 7_200_000);
   });
 
-  it("is no answer when it is cut, or an error", () => {
+  it("rejects truncated output and errors", () => {
     expect(() => moab.parsePoll(xml.slice(0, 900))).toThrow(refused);
     expect(() => moab.parsePoll("ERROR:  client timed out after 30 seconds\n")).toThrow(refused);
   });
@@ -71,7 +71,7 @@ describe("msub and canceljob", () => {
 it.each([
   [{ MOAB_JOBID: "Moab.42[3]", MOAB_JOBARRAYINDEX: "3" }, "Moab.42_3"],
   [{ MOAB_JOBID: "4761849" }, "4761849_0"],
-])("calls a job's workers as the queue calls the job: %j", (env, name) => {
+])("names a job's workers after its id in the queue: %j", (env, name) => {
   const script = `echo "${moab.slotExpression}"`;
   expect(execFileSync("sh", ["-c", script], { env, encoding: "utf8" }).trim()).toBe(name);
 });

@@ -23,7 +23,7 @@ describe("oarstat -J", () => {
     ["cannot write", "8", { outcome: "failed", reason: /Cannot create .stdout and .stderr/ }],
     ["runs", "9", { state: "running", nodes: "node1,node2", comment: "acme:x", exitCode: null }],
     ["waits", "10", { state: "pending", reason: "", startMs: null, isHopeless: false }],
-  ])("tells of a job that %s", (_, jobId, { reason, ...expected }: Record<string, unknown>) => {
+  ])("parses a job that %s", (_, jobId, { reason, ...expected }: Record<string, unknown>) => {
     const job = jobs.find(({ ref }) => ref.jobId === jobId);
     expect(job).toMatchObject(expected);
     if (reason !== undefined) expect(job?.reason).toEqual(expect.stringMatching(reason as RegExp));
@@ -40,7 +40,7 @@ describe("oarstat -J", () => {
     expect(oar.parsePoll(waiting)).toMatchObject([{ state: "pending", reason: message }]);
   });
 
-  it("is nothing at all where there are no jobs, and no answer when it is cut", () => {
+  it("accepts empty output as no jobs, and rejects truncated output", () => {
     expect(oar.parsePoll("")).toEqual([]);
     const refused = expect.objectContaining({ code: "BATCH_OUTPUT" });
     expect(() => oar.parsePoll(recorded.slice(0, 500))).toThrow(refused);
@@ -68,7 +68,7 @@ describe("a submission", () => {
   const valuesOf = (words: readonly string[], option: string) =>
     words.filter((_, at) => words[at - 1] === option);
 
-  it("has each option and its value as OAR reads them in scripts, or dask-jobqueue in settings", () => {
+  it("accepts options as written in OAR scripts or dask-jobqueue settings", () => {
     const jobExtraDirectives = ["-p cluster='c' OR big='YES'", '-t "besteffort"', "--hold"];
     const { program, words } = submission({
       ...{ jobName: "my job", walltime: "90 min", queue: "short", jobExtraDirectives },
@@ -84,7 +84,7 @@ describe("a submission", () => {
     expect(valuesOf(words, "--array")).toEqual(["3"]);
   });
 
-  it("asks for memory beside what else nodes must have", () => {
+  it("combines the memory request with other node properties", () => {
     const property = { memory: "16 GB", memoryPerCorePropertyName: "memcore" };
     const alone = submission(property);
     expect(valuesOf(alone.words, "-p")).toEqual(["memcore>=3815"]);

@@ -39,12 +39,12 @@ describe("OpenPBS", () => {
     expect(jobs[at]).toMatchObject(expected);
   });
 
-  it("says until when a job may run", () => {
+  it("reports a job's time limit", () => {
     const { startMs, endMs } = jobs[1] as { startMs: number; endMs: number };
     expect(endMs - startMs).toBe(25_000);
   });
 
-  it("knows when a job is expected to start that its scheduler has planned", () => {
+  it("reports the estimated start of a pending job", () => {
     const expected = "estimated.start_time = Tue Dec 22 10:15:00 2026";
     const [job] = pbs.parsePoll(blockOf(`job_state = Q\n${expected}`));
     expect(job).toMatchObject({ startMs: new Date(2026, 11, 22, 10, 15).getTime(), endMs: null });
@@ -53,7 +53,7 @@ describe("OpenPBS", () => {
   it.each([
     "Not Running: would exceed user ada's limit on resource ncpus in complex",
     "Not Running: would exceed overall limit on resource mem in queue workq",
-  ])("waits for what passes: %s", (comment) => {
+  ])("keeps waiting for a temporary reason: %s", (comment) => {
     const [job] = pbs.parsePoll(blockOf(`job_state = Q\ncomment = ${comment}`));
     expect(job).toMatchObject({ state: "pending", reason: comment, isHopeless: false });
   });
@@ -72,7 +72,7 @@ describe("OpenPBS with a history", () => {
     expect(jobs[index]).toMatchObject({ ref: { jobId: "0", index }, state: "ended", ...expected });
   });
 
-  it("is asked in another way where there is none, which is no failure of the command", () => {
+  it("falls back if the server has no history, although qstat succeeds", () => {
     expect(() => pbs.parsePoll("")).toThrow(expect.objectContaining({ code: "BATCH_OUTPUT" }));
     expect(pbs.fallback?.parsePoll("")).toEqual([]);
   });
@@ -102,7 +102,7 @@ describe("SLURM's qsub", () => {
     expect(slurm.poll(refs).argv).toEqual(["qstat", "-f", "7", "8"]);
   });
 
-  it("tells states, and no exit codes", () => {
+  it("reports states but no exit codes", () => {
     expect(jobs.map(({ ref, state, exitCode }) => [ref.jobId, state, exitCode])).toEqual([
       ["1", "ended", null],
       ["2", "ended", null],
@@ -118,7 +118,7 @@ describe("SLURM's qsub", () => {
     ]);
   });
 
-  it("tells where a job runs, and until when at most", () => {
+  it("reports a job's node and time limit", () => {
     const startMs = find("5")?.startMs as number;
     expect(find("5")).toMatchObject({ nodes: "node1/1", word: "R", endMs: startMs + 1_800_000 });
   });
@@ -145,7 +145,7 @@ describe("Torque", () => {
     expect("qdel: nonexistent job id: 12.server").toMatch(cancel?.forgives as RegExp);
   });
 
-  it("asks for cores of a node, and not for a selection that it would not heed", () => {
+  it("requests cores with nodes=, because select= would be ignored", () => {
     const job = { ...scriptable, cores: 4, memoryBytes: 2 ** 34, gpus: 1 } as ResolvedJob;
     const script = torque.script(job, { tag: "t", workerCommand: "w" });
     expect(script).toContain("\n#PBS -l nodes=1:ppn=4:gpus=1,mem=16GB\n");
@@ -177,7 +177,7 @@ describe("commands of OpenPBS", () => {
     expect(pbs.cancel(refs)[0]?.argv).toEqual(["qdel", "123[0-2,5]"]);
   });
 
-  it("call output by the whole id, of which only the number is known", () => {
+  it("match the log by job number, since the full id is unknown", () => {
     expect(pbs.logFile(fresh, refs[3] as JobRef)).toBe("/logs/123[5].*.OU");
     expect(pbs.logFile(fresh, { jobId: "124", index: null })).toBe("/logs/124.*.OU");
   });

@@ -51,7 +51,7 @@ it.each([
   expect(site().submit().onRefusal?.(complaint).instead).toBeUndefined();
 });
 
-it("submits plain jobs, one at a time, where not even an array of one is taken", () => {
+it("submits plain jobs one at a time if the site rejects all arrays", () => {
   const { driver, submit } = site();
   const complaint = "Batch job submission failed: Invalid job array specification";
   expect(submit(2).onRefusal?.(complaint).instead).toBeUndefined();

@@ -29,19 +29,19 @@ describe("threads of numeric libraries", () => {
     return execFileSync("bash", { input: script, env: { PATH: path, ...env }, encoding: "utf8" });
   };
 
-  it("are the cores that tasks leave over", () => {
+  it("use the cores that tasks leave free", () => {
     expect(seen({ cores: 2, processes: 2, jobCpu: 8 })).toBe("4\n4\n");
     expect(seen({ cores: 3, nanny: false })).toBe("1\n1\n");
   });
 
-  it("are what the user has set, wherever that was", () => {
+  it("keep any value that the user has set", () => {
     const options = { cores: 1, jobCpu: 8 };
     expect(seen(options, { OMP_NUM_THREADS: "3" })).toBe("3\n8\n");
     expect(seen({ ...options, env: { OMP_NUM_THREADS: "5" } })).toBe("5\n8\n");
     expect(seen({ ...options, jobScriptPrologue: ["export MKL_NUM_THREADS=2"] })).toBe("8\n2\n");
   });
 
-  it("are left to the nanny when there are no more than tasks", () => {
+  it("are left to the nanny if there is one core per task", () => {
     expect(scriptOf({ cores: 4 })).not.toContain("NUM_THREADS");
   });
 });
@@ -60,13 +60,13 @@ it.each([
   ["2h", "02:00:00"],
   [90, "00:01:30"],
   ["1-12:00", "36:00:00", "1-12:00"],
-])("asks for %j in the words of batch systems", (walltime, text, slurm = text) => {
+])("formats %j for each batch system", (walltime, text, slurm = text) => {
   expect(scriptOf({ walltime })).toContain(`\n#SBATCH -t ${slurm}\n`);
   expect(scriptOf({ walltime }, "worker", "pbs")).toContain(`\n#PBS -l walltime=${text}\n`);
   expect(scriptOf({ walltime }, "worker", "sge")).toContain(`\n#$ -l h_rt=${text}\n`);
 });
 
-it("keeps names and folders together that have blanks, and finds the user's home", () => {
+it("quotes names and folders with spaces, and expands the home folder", () => {
   const options = { jobName: "my job", logDirectory: "~/it's mine" };
   expect(scriptOf(options)).toContain("\n#SBATCH -J 'my job'\n");
   expect(scriptOf(options)).toContain("\n#SBATCH -o '/home/ada/it'\\''s mine/%A_%a.out'\n");
@@ -78,7 +78,7 @@ it("takes a directive that has its prefix already", () => {
   expect(script).toContain("\n#SBATCH --exclusive\n");
 });
 
-it("lets no variable of the shell undo what a script for sbatch says", () => {
+it("unsets variables that would override a script's sbatch directives", () => {
   const script = scriptOf({ queue: "short" });
   const { unset } = drivers.slurm.submit(script, 1, {} as never);
   expect(unset).toContain("SBATCH_PARTITION");

@@ -48,7 +48,7 @@ describe("qstat -xml", () => {
     expect(find("33", null)?.startMs).toBe(Date.parse(began));
   });
 
-  it("has no jobs when there are none, and is no answer when it is cut", () => {
+  it("accepts an empty list, and rejects truncated output", () => {
     expect(sge.parsePoll(fixture("qstat-sge-empty.xml"))).toEqual([]);
     const refused = expect.objectContaining({ code: "BATCH_OUTPUT" });
     expect(() => sge.parsePoll("error: commlib error: got select error")).toThrow(refused);

@@ -69,7 +69,7 @@ describe("SLURM 22.05", () => {
     expect(later.get(id)).toMatchObject({ state: "ended", ...expected });
   });
 
-  it("takes a job back that was requeued when its node failed", () => {
+  it("keeps a job that was requeued after a node failure", () => {
     expect(later.get("15")).toMatchObject({ state: "pending", outcome: null, restarts: 1 });
   });
 
@@ -79,7 +79,7 @@ describe("SLURM 22.05", () => {
   });
 });
 
-it("is told by SLURM 24.11 how jobs ended", () => {
+it("reads job outcomes from SLURM 24.11", () => {
   const jobs = parseSqueueJson(fixture("squeue-24.11.json"));
   const ended = jobs
     .filter(({ state }) => state === "ended")
@@ -140,7 +140,7 @@ describe("newer releases", () => {
   });
 });
 
-describe("the words of any release", () => {
+describe("states and reasons of all releases", () => {
   const read = (job_state: string[], state_reason = "None") =>
     parseSqueueJson(JSON.stringify({ jobs: [{ job_id: 44, job_state, state_reason }] }))[0];
 
@@ -190,8 +190,8 @@ it("reads the answers of several clusters, one after the other", () => {
   expect(jobs.map(({ ref }) => ref.jobId)).toEqual(["1", "2"]);
 });
 
-describe("what is no answer", () => {
-  it("may succeed and hold an empty list: there was no controller", () => {
+describe("a failed query", () => {
+  it("is detected when squeue succeeds without a controller", () => {
     const error = { description: "Failed while looking for jobs", error: "Unspecified error" };
     const stdout = JSON.stringify({ errors: [{ ...error, source: "slurm_load_jobs" }], jobs: [] });
     expect(() => parseSqueueJson(stdout)).toThrow(

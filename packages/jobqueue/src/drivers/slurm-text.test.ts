@@ -19,7 +19,7 @@ it("reads a reason that has the separator in it", () => {
   });
 });
 
-it("reads a job that is no array, and no jobs at all", () => {
+it("reads a non-array job, and an empty list", () => {
   expect(parseSqueueText("7|RUNNING|10|20|n1|acme:x|None\n")[0]).toMatchObject({
     ref: { jobId: "7", index: null },
     startMs: 10_000,
@@ -29,11 +29,11 @@ it("reads a job that is no array, and no jobs at all", () => {
   expect(parseSqueueText("\n")).toEqual([]);
 });
 
-it("passes over the user's heterogeneous jobs", () => {
+it("skips the user's heterogeneous jobs", () => {
   expect(parseSqueueText("26+0|RUNNING|10|20|n1|(null)|None\n")).toEqual([]);
 });
 
-it("names every element of an array that waits", () => {
+it("lists every pending element of an array", () => {
   const jobs = parseSqueueText("9_[1-2,5%4]|PENDING|N/A|N/A||acme:x|JobArrayTaskLimit\n");
   expect(jobs.map(({ ref }) => ref)).toEqual([1, 2, 5].map((index) => ({ jobId: "9", index })));
   expect(jobs[2]).toMatchObject({ state: "pending", reason: "JobArrayTaskLimit" });

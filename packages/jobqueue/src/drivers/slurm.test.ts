@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { slurm } from "./slurm.js";
 
-it("asks for all that are ours, whatever their partition and state", () => {
+it("queries all our jobs in any partition and state", () => {
   expect(slurm.poll([])).toEqual({
     argv: ["squeue", "--me", "--all", "--states=all", "--noheader", "--json"],
     unset: ["SQUEUE_*"],
@@ -20,7 +20,7 @@ it("finds and ends jobs on the cluster that took them", () => {
   ]);
 });
 
-it("does not wait for the end of what it submits", () => {
+it("does not wait for submitted jobs to end", () => {
   expect(slurm.submit("", 1, {} as never).unset).toContain("SBATCH_WAIT");
 });
 

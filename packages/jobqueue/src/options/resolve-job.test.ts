@@ -78,13 +78,13 @@ it.each([
   expect(limitOf(system, {}, { walltime })).toEqual([written, ms]);
 });
 
-it("takes a number for seconds in a program, and for the system's own unit in a site's file", () => {
+it("reads a number as seconds in code, and in the system's own unit in a file", () => {
   expect(limitOf("slurm", { walltime: 720 })).toEqual([null, hour / 5]);
   expect(limitOf("slurm", {}, { walltime: 720 })).toEqual(["720", 12 * hour]);
   expect(limitOf("pbs", {}, { walltime: 720 })).toEqual(["720", hour / 5]);
 });
 
-it("does not guess what a system would refuse", () => {
+it("rejects an ambiguous limit that the system does not define", () => {
   const why = 'walltime: "12:00" could be hours or minutes: write HH:MM:SS';
   expect(() => limitOf("sge", { walltime: "12:00" })).toThrow(why);
 });

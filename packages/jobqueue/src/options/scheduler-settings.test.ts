@@ -22,7 +22,7 @@ it.each([
   expect(settle(options, slurm)).toEqual({ ...options, ...expected });
 });
 
-it("names a setting that makes no sense", () => {
+it("names an invalid setting", () => {
   expect(() => settle({}, { "scheduler-options": { port: "any" } })).toThrow(
     expect.objectContaining({ option: "jobqueue.slurm.scheduler-options.port" }),
   );

@@ -10,7 +10,7 @@ const env = (rank: number, size = 4) => ({
   SLURM_NTASKS: String(size),
 });
 
-it("deals the roles by rank", () => {
+it("assigns roles by rank", () => {
   const roles = (hasClient: boolean) =>
     [0, 1, 2, 3].map((rank) => readWorld(env(rank), hasClient).role);
   expect(roles(true)).toEqual(["scheduler", "client", "worker", "worker"]);
@@ -25,7 +25,7 @@ it("refuses a world that is too small, in every process of it", () => {
   expect(() => readWorld(env(0, 1), false)).toThrow(/1 process,.*-n 2 or more/);
 });
 
-it("names what srun would have set", () => {
+it("names the missing srun variables", () => {
   const batchScript = { ...env(0), SLURM_STEP_ID: undefined };
   expect(() => readWorld(batchScript, true)).toThrow(/has not set SLURM_STEP_ID: start it as in/);
   expect(() => readWorld({}, true)).toThrow(/SLURM_JOB_ID, SLURM_STEP_ID, SLURM_PROCID/);
@@ -49,7 +49,7 @@ it("gives a worker what SLURM gave to its process", () => {
   expect(shareOf(node)).toEqual({ cores: 1, memoryMib: 1000 });
 });
 
-it("lets options go before that", () => {
+it("lets options override SLURM's values", () => {
   const contact = { folder: "/home/ada/.acme/clusters/x" } as Parameters<typeof workerFlags>[0];
   const flags = workerFlags(contact, 3, {}, { SLURM_CPUS_PER_TASK: "2" }).join(" ");
   expect(flags).toBe(

@@ -39,7 +39,7 @@ it("is not taken when another version wrote it", () => {
   expect(readdirSync(folder)).toHaveLength(1);
 });
 
-it("keeps time limits that never end", () => {
+it("preserves infinite timeouts", () => {
   const options = { startTimeoutMs: Number.POSITIVE_INFINITY, drainTimeoutMs: 5 };
   const { saved } = takeCluster(leaveCluster({ ...left().saved, options }));
   expect(saved.options).toEqual({ startTimeoutMs: Number.MAX_SAFE_INTEGER, drainTimeoutMs: 5 });

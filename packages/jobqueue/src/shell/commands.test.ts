@@ -18,7 +18,7 @@ async function failureOf(command: Parameters<Commands["run"]>[0]): Promise<Comma
 }
 
 describe("a command", () => {
-  it("gets the script on standard input, and speaks plain English with times as numbers", async () => {
+  it("gets the script on standard input, the C locale and numeric times", async () => {
     const program =
       'process.stdin.on("data", (d) => process.stdout.write(String(d))).on("end", () => ' +
       "console.log(process.env.LC_ALL, process.env.SLURM_TIME_FORMAT))";
@@ -26,7 +26,7 @@ describe("a command", () => {
     expect(output).toBe("a 'b' $c\nC %s\n");
   });
 
-  it("does not see variables that would change what is asked for", async () => {
+  it("does not see variables that would change the request", async () => {
     vi.stubEnv("ACME_TEST_HIDDEN", "1");
     vi.stubEnv("ACME_TEST_SEEN", "2");
     vi.stubEnv("ACME_OTHER_HIDDEN", "3");
@@ -37,20 +37,20 @@ describe("a command", () => {
     vi.unstubAllEnvs();
   });
 
-  it("fails with its exit code and what it said", async () => {
+  it("fails with its exit code and output", async () => {
     const error = await failureOf(node('console.error("invalid partition"); process.exit(3)'));
     expect(error).toMatchObject({ exitCode: 3, stderr: "invalid partition\n", transient: false });
     expect(error.message).toContain("invalid partition");
     expect(inspect(error).split("\n").length).toBeLessThan(25);
   });
 
-  it("that is not there is named", async () => {
+  it("is named in the error if it is not installed", async () => {
     const error = await failureOf({ argv: ["no-such-command-anywhere"] });
     expect(error.message).toContain("no-such-command-anywhere");
     expect(error.message).toMatch(/no such command.*localClusterSetup\(\)/);
   });
 
-  it("may complain of jobs that are gone, and of nothing else", async () => {
+  it("may report ended jobs without failing, but no other errors", async () => {
     const program = (line: string) =>
       node(`console.log("12 R"); console.error("Unknown Job Id 7\\n${line}"); process.exit(153)`);
     const forgives = /unknown job id/i;
@@ -74,7 +74,7 @@ describe("many commands", () => {
     expect(commands.started).toBe(4);
   });
 
-  it("wait ever longer for a busy controller, until it answers", async () => {
+  it("back off while the controller is busy", async () => {
     const commands = new Commands();
     const busy = node('console.error("slurm_load_jobs error: Socket timed out"); process.exit(1)');
     for (let i = 0; i < 3; i++) await expect(commands.run(busy)).rejects.toThrow("timed out");
@@ -101,7 +101,7 @@ describe("a command that wants a file", () => {
     await expect(new Commands().run({ ...silent, forgives: /gone/ })).rejects.toThrow("153");
   });
 
-  it("may complain where others answer", async () => {
+  it("may print its errors to stdout", async () => {
     const program = node("console.log('job 9 does not exist'); process.exitCode = 1");
     const forgives = /does not exist/;
     expect(await new Commands().run({ ...program, forgives })).toMatch("job 9");

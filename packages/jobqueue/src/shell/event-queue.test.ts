@@ -17,7 +17,7 @@ async function read(queue: EventQueue): Promise<ClusterEvent[]> {
   return all;
 }
 
-it("gives events in order to whoever waits, and ends after the last", async () => {
+it("yields events in order, and ends after the last", async () => {
   const ended: EventQueue[] = [];
   const queue = new EventQueue((one) => ended.push(one), undefined);
   const reading = read(queue);
@@ -30,7 +30,7 @@ it("gives events in order to whoever waits, and ends after the last", async () =
   expect(ended).toEqual([queue]);
 });
 
-it("keeps a bounded number, and says how many were too many", async () => {
+it("buffers a limited number of events, and reports how many were dropped", async () => {
   const queue = new EventQueue(() => {}, undefined);
   for (let i = 0; i < shellLimits.eventsWaiting + 5; i++) queue.push(scale(i));
   queue.end();
@@ -40,7 +40,7 @@ it("keeps a bounded number, and says how many were too many", async () => {
   expect(rest).toHaveLength(shellLimits.eventsWaiting - 1);
 });
 
-it("is over at once when its reader has enough, or by a signal", async () => {
+it("ends at once when the reader returns or the signal aborts", async () => {
   const ended: EventQueue[] = [];
   const controller = new AbortController();
   const one = new EventQueue((queue) => ended.push(queue), undefined);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it } from "vitest";
 import { removeOldLogs } from "./job-logs.js";
 
-it("removes what is old and belongs to nobody", () => {
+it("removes old logs of clusters that no longer exist", () => {
   const home = mkdtempSync(join(tmpdir(), "acme-logs-"));
   const [logs, clusters] = [join(home, "logs"), join(home, "clusters")];
   const dayMs = 86_400_000;

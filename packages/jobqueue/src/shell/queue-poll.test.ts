@@ -36,7 +36,7 @@ describe("asking the queue", () => {
     expect(commands.started).toBe(3);
   });
 
-  it("asks once whether what waits can run at all, and says it of all that are alike", async () => {
+  it("checks once whether a pending job can run, and applies that to all", async () => {
     const waiting = [1, 2].map((i) => `7_${i}|PENDING|N/A|N/A||acme:x|Priority`).join("\\n");
     const commands = new Commands();
     const prospects = {

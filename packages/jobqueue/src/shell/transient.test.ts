@@ -11,14 +11,14 @@ it.each([
   "ERROR: Can't find address of local schedd",
   "# Error: cannot connect to executor localhost:6666. Job is killed.",
   "Error: Can't find address for schedd localhost\n\nExtra Info: You probably saw this error because",
-])("may pass: %s", (stderr) => expect(isTransient(stderr)).toBe(true));
+])("is transient: %s", (stderr) => expect(isTransient(stderr)).toBe(true));
 
 it.each([
   "",
   "sbatch: error: invalid partition specified: nope",
   "slurm_load_jobs error: Invalid job id specified",
   "qsub: Unknown queue",
-])("lasts: %s", (stderr) => expect(isTransient(stderr)).toBe(false));
+])("is permanent: %s", (stderr) => expect(isTransient(stderr)).toBe(false));
 
 it.each([
   "sbatch: error: QOSMaxSubmitJobPerUserLimit",
@@ -30,12 +30,12 @@ it.each([
   "Unable to run job: job rejected: only 5000 jobs are allowed per cluster.",
   "ERROR: Failed to create proc\nNumber of submitted jobs would exceed MAX_JOBS_PER_OWNER",
   "Unable to run job: job rejected: you tried to submit a job with more than 75000 tasks.",
-])("asks for fewer: %s", (stderr) => {
+])("means too many jobs: %s", (stderr) => {
   expect(isTooMany(stderr)).toBe(true);
   expect(isTransient(stderr)).toBe(false);
 });
 
-it("does not take any refusal for that", () => {
+it("does not treat other rejections as too many jobs", () => {
   expect(isTooMany("sbatch: error: invalid partition specified: nope")).toBe(false);
   const policy =
     "Job violates accounting/QOS policy (job submit limit, user's size and/or time limits)";

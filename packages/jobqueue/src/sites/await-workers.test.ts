@@ -45,28 +45,28 @@ function output(isTTY = false, columns = 200) {
 
 const options = { atLeast: 1, timeoutMs: 50, answerMs: 10, ask: null };
 
-describe("with nobody to ask", () => {
-  it("ends with an error that says what the jobs do, when no worker came", async () => {
+describe("without a prompt", () => {
+  it("fails with the state of the jobs if no worker has started", async () => {
     const { line } = output();
     await expect(awaitWorkers(cluster(0, never), line, options)).rejects.toThrow(
       /within 0 s \(2 pending: Resources, 1 queued\)/,
     );
   });
 
-  it("waits on where there is no hurry, until a worker comes", async () => {
+  it("keeps waiting for the first worker with waitsOn", async () => {
     const { line } = output();
     const late = cluster(0, () => sleep(200));
     expect(await awaitWorkers(late, line, { ...options, waitsOn: true })).toBe(true);
   });
 
-  it("goes on with those that came", async () => {
+  it("continues with the workers that have started", async () => {
     const { line, text } = output();
     expect(await awaitWorkers(cluster(2, never), line, options)).toBe(true);
     expect(text()).toMatch(/only 2 of 3 workers so far/);
   });
 });
 
-it("goes on as soon as there are enough", async () => {
+it("continues as soon as there are enough workers", async () => {
   const { line, text } = output();
   const soon = cluster(1, () => sleep(5));
   expect(await awaitWorkers(soon, line, { ...options, timeoutMs: 5000 })).toBe(true);
@@ -84,7 +84,7 @@ it("fails at once with the cluster's reason", async () => {
   );
 });
 
-describe("with somebody to ask", () => {
+describe("with a prompt", () => {
   it.each([
     [2, "c", true],
     [2, "a", false],
@@ -95,7 +95,7 @@ describe("with somebody to ask", () => {
     expect(await awaitWorkers(cluster(ready, never), line, { ...options, ask })).toBe(goesOn);
   });
 
-  it("waits once more, and offers to continue only when there is something", async () => {
+  it("waits again, and offers to continue only if there are workers", async () => {
     const asked: string[][] = [];
     const { line } = output(true);
     const ask = ({ answers }: { answers: readonly string[] }) => {
@@ -110,7 +110,7 @@ describe("with somebody to ask", () => {
   });
 });
 
-it("takes no answer as a wish to wait where there is no hurry", async () => {
+it("keeps waiting after an unanswered prompt with waitsOn", async () => {
   const asked: string[][] = [];
   const { line } = output(true);
   const ask = ({ answers }: { answers: readonly string[] }) => {
@@ -141,7 +141,7 @@ it.each([
   [64, "workers ready: 2/10 [00:07/01:00] 8 pending: Resources"],
   [50, "2/10 ready [00:07/01:00] 8 pending: Resources"],
   [30, "2/10 ready [00:07/01:00] 8 pe"],
-])("says in %i columns what fits", (columns, shown) => {
+])("shortens the status to fit %i columns", (columns, shown) => {
   const { line, text } = output(true, columns);
   const times = { elapsedMs: 7_000, timeoutMs: 60_000 };
   line.show({ ready: 2, wanted: 10, ...times, others: "8 pending: Resources" });
@@ -149,7 +149,7 @@ it.each([
   expect(shown.length).toBeLessThan(columns);
 });
 
-it("keeps what is said apart from the line that changes", () => {
+it("keeps messages separate from the status line", () => {
   const { line, text } = output(true);
   const times = { elapsedMs: 0, timeoutMs: 1_000 };
   line.show({ ready: 0, wanted: 1, ...times, others: "" });

@@ -17,7 +17,7 @@ it("sizes a job for one call", () => {
   });
 });
 
-it("leaves to the configuration what the map does not say", () => {
+it("leaves unspecified options to the configuration", () => {
   expect(batchOptionsFor("lsf", { calls: 2 })).toStrictEqual({
     nWorkers: 2,
     cores: 1,
@@ -59,7 +59,7 @@ it("keeps the directives of a site", () => {
   expect(cluster.jobExtraDirectives).toEqual(["--qos=site", "--nice"]);
 });
 
-it("requests memory for a coordinator where the request is ours to write", () => {
+it("adds memory for a coordinator unless the request is fixed", () => {
   const wish = { needs, coordinatorBytes: 300 * 1024 ** 2 };
   const { coordinatorBytes } = wish;
   expect(batchOptionsFor("pbs", wish)).toMatchObject({

@@ -34,11 +34,11 @@ it.each([
   [7600, "16GBS"],
   [9000, "16GBS"],
   [20_000, "64GBL"],
-])("takes for %i MiB the partition %s", (needMib, name) => {
+])("for %i MiB, chooses the partition %s", (needMib, name) => {
   expect(choose({ needMib })).toBe(name);
 });
 
-it("goes by the nodes where names say nothing, and takes no partition that is down", () => {
+it("uses node sizes if names have none, and skips partitions that are down", () => {
   const all = [
     { ...partition("tiny", 10_000), isUp: false },
     partition("large", 90_000),
@@ -48,23 +48,23 @@ it("goes by the nodes where names say nothing, and takes no partition that is do
   expect(choose({ needMib: 50_000, sizeInName: null }, all)).toBe("large");
 });
 
-it("trusts a name no further than the nodes", () => {
+it("caps the size in a name at the size of the nodes", () => {
   const all = [partition("64GBL", 4000), partition("128GBL", 120_000)];
   expect(choose({ needMib: 5000 }, all)).toBe("128GBL");
 });
 
-it("takes the default where nothing is known of the need", () => {
+it("chooses the default partition if the memory need is unknown", () => {
   expect(choose({})).toBe("8GBS");
 });
 
-it("takes what is named, unless it is not there or not for this", () => {
+it("uses the named partition unless it is missing or excluded", () => {
   expect(choose({ wanted: "8GBXS", needMib: 9000 })).toBe("8GBXS");
   const names = /16GBS, 8GBXS, 8GBS, 64GBL$/;
   expect(() => choose({ wanted: "12GB" })).toThrow(names);
   expect(() => choose({ wanted: "PREPO" })).toThrow(names);
 });
 
-it("says how much there is when nothing suffices", () => {
+it("reports the largest size if no partition is large enough", () => {
   expect(() => choose({ needMib: 1e6 })).toThrow(/1000000 MiB.*more than 60935 MiB/);
   expect(() => choose({}, [])).toThrow(/no partition is up/);
 });

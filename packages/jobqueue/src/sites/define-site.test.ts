@@ -5,7 +5,7 @@ import { esiClusterSetup } from "./define-site.js";
 it.each([
   ["in ACME's order", ["8GBXS", 10]],
   ["without a partition", [10]],
-])("says how it is called when it was called %s", async (_, words) => {
+])("shows the correct usage when it is called %s", async (_, words) => {
   const call = esiClusterSetup as (...words: unknown[]) => Promise<unknown>;
   await expect(call(...words)).rejects.toThrow('as in esiClusterSetup(10, "8GBXS")');
 });

@@ -27,7 +27,7 @@ function resolve(
 
 const node = { nodeMemoryMib: 64_000, nodeCpus: 16 };
 
-describe("a worker that does not ask", () => {
+describe("a worker without a memory request", () => {
   it("has the limit of the quality of service only as a ceiling", () => {
     const partition = { defMemPerCpuMib: 4000, ...node };
     expect(resolve({}, partition, 131_072)).toEqual({ memoryMib: 3900, cores: 1, warnings: [] });
@@ -40,7 +40,7 @@ describe("a worker that does not ask", () => {
     expect(request).toEqual({ memoryMib: 8092, cores: 2, warnings: [] });
   });
 
-  it("gets a core's most where there is no accounting", () => {
+  it("gets the maximum per core if there is no accounting", () => {
     const partition = { defMemPerCpuMib: 500, maxMemPerCpuMib: 2000, ...node };
     expect(resolve({}, partition)).toMatchObject({ memoryMib: 1900, cores: 1 });
     expect(resolve({ coresPerWorker: 3 }, partition)).toMatchObject({ memoryMib: 5900, cores: 3 });
@@ -64,7 +64,7 @@ describe("a worker that does not ask", () => {
   });
 });
 
-describe("a worker that asks", () => {
+describe("a worker with a memory request", () => {
   it("gets as many cores as SLURM would allot for its memory", () => {
     const partition = { defMemPerCpuMib: 500, maxMemPerCpuMib: 2000, ...node };
     const request = resolve({ memPerWorker: "5000 MiB", cushionMib: 0 }, partition);
@@ -76,7 +76,7 @@ describe("a worker that asks", () => {
     expect(sparing.cores).toBe(3);
   });
 
-  it("is told when it asks for too much, and gets the most", () => {
+  it("gets the maximum and a warning if it asks for too much", () => {
     const partition = { maxMemPerCpuMib: 2000, ...node };
     const request = resolve({ memPerWorker: "3 GB", coresPerWorker: 1 }, partition);
     expect(request.memoryMib).toBe(1900);

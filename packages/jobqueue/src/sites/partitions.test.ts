@@ -31,7 +31,7 @@ describe("partitions", () => {
     expect(all[2]).toMatchObject({ defMemPerCpuMib: null, maxMemPerNodeMib: null });
   });
 
-  it("count by their largest nodes, and are down where SLURM says so", () => {
+  it("are sized by their largest nodes, and are down if SLURM says so", () => {
     const scontrol = [
       "PartitionName=big QoS=big-qos Default=NO State=UP MaxMemPerNode=64000",
       "PartitionName=old QoS=(null) State=DOWN",

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { memoryOptions, readSetup, type SetupOptions } from "./setup-options.js";
 import { esiSite, plainSite } from "./site.js";
 
-it("takes the site's where nothing is said, and a plain one's below", () => {
+it("falls back to the site's defaults, and then to the generic ones", () => {
   expect(readSetup({}, plainSite)).toMatchObject({
     nWorkers: 1,
     partition: null,
@@ -24,7 +24,7 @@ it("lets cores follow the memory that is asked for", () => {
   expect(readSetup({ memPerWorker: "8 GB", coresPerWorker: 2 }, plainSite).coresPerWorker).toBe(2);
 });
 
-it("hands on what is for the cluster, the user's above the site's", () => {
+it("passes on cluster options, with the user's overriding the site's", () => {
   const site = { ...plainSite, options: { account: "group", walltime: "01:00:00" } };
   const { cluster } = readSetup({ walltime: "02:00:00", jobExtra: ["--qos=fast"] }, site);
   expect(cluster).toMatchObject({ account: "group", walltime: "02:00:00" });
@@ -41,7 +41,7 @@ it.each([
 it.each([
   ["mem_per_worker", "memPerWorker"],
   ["workers", "nWorkers"],
-])("names for %s what was meant, and the options there are, its own first", (name, meant) => {
+])("suggests a name for %s, and lists the setup options first", (name, meant) => {
   expect(() => readSetup({ [name]: 1 } as SetupOptions, plainSite)).toThrow(
     new RegExp(`^${name}: .*, perhaps ${meant}; there are partition, memPerWorker, .*walltime`),
   );
@@ -68,12 +68,12 @@ it.each<[keyof SetupOptions, unknown]>([
   );
 });
 
-it("asks sbatch for the very megabytes", () => {
+it("requests the exact number of megabytes from sbatch", () => {
   expect(memoryOptions(1900)).toEqual({ memory: 1900 * 1024 ** 2, jobMemory: "1900M" });
   expect(memoryOptions(null)).toEqual({ memory: false });
 });
 
-it("takes the folder of --output for the jobs' own files, and no other directive away", () => {
+it("uses the folder of --output for logs, and keeps the other directives", () => {
   const jobExtra = ["--output=/tmp/slurm-%j.out", "--output-x", "-A other"];
   const { cluster } = readSetup({ jobExtra }, plainSite);
   expect(cluster.logDirectory).toBe("/tmp");

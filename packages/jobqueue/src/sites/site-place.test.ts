@@ -14,7 +14,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 const now = new Date(2026, 0, 2, 3, 4, 5);
 
-it("fills in who and when, where the site's folder is", async () => {
+it("substitutes user and timestamp if the site's folder exists", async () => {
   const site = { name: "x", logDirectory: `${folder}/{user}/{user}_{stamp}` };
   const { username } = userInfo();
   expect(await optionsOfPlace(site, now)).toEqual({
@@ -22,7 +22,7 @@ it("fills in who and when, where the site's folder is", async () => {
   });
 });
 
-it("holds nowhere else", async () => {
+it("does not apply outside the site", async () => {
   const site = {
     name: "x",
     logDirectory: "/no-such-folder/{user}",

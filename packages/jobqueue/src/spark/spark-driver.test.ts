@@ -54,7 +54,7 @@ FileNotFoundError: [Errno 2] No such file or directory: 'bash'
   });
 });
 
-it("gives up where a machine has no node, and says both ways out", () => {
+it("gives up if a machine has no Node, and suggests both fixes", () => {
   const status = read({ state: "ended", host: "n7", missing: "there is no node at /opt/node" });
   expect(status).toMatchObject({ state: "held", isHopeless: true });
   expect(status?.reason).toMatch(

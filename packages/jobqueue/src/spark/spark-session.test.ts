@@ -21,7 +21,7 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it("takes all tasks for ended with their driver, and refuses new ones", async () => {
+it("reports all tasks as ended when the driver exits, and rejects new ones", async () => {
   const connected = once(server, "connection");
   const session = await SparkSession.connect(join(folder, "control"));
   const [driver] = await connected;

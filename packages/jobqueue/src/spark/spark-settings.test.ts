@@ -15,7 +15,7 @@ function settings(options: SparkOptions, given = {}) {
   return sparkSettings(job, options, given);
 }
 
-it("asks for memory beside Java where containers are held to their size", () => {
+it("requests memory overhead where container sizes are enforced", () => {
   expect(settings({ master: "yarn", memory: "4 GiB", gpus: 1, nWorkers: 3 })).toMatchObject({
     "spark.executor.instances": "3",
     "spark.executor.cores": "2",
@@ -59,7 +59,7 @@ it("gives spark-submit what it reads before Python starts, but no secrets", () =
   expect(given).toEqual(early.map((name) => `${name}=x`));
 });
 
-it("lets the program count most, then what was given to spark-submit", () => {
+it("prefers the program's settings to those of spark-submit", () => {
   const name = "spark.dynamicAllocation.enabled";
   expect(settings({})[name]).toBe("true");
   expect(settings({}, { [name]: "false" })).not.toHaveProperty([name]);
@@ -73,7 +73,7 @@ it("lets the program count most, then what was given to spark-submit", () => {
   ]);
 });
 
-it("leaves a worker what Java does not need of an executor", () => {
+it("gives a worker the executor memory that the JVM does not need", () => {
   const GiB = 1024 ** 3;
   expect(sizeFrom({})).toEqual({ cores: 1, memory: GiB / 2, gpus: 0 });
   const given = { "spark.executor.memory": "16g", "spark.executor.cores": "4" };

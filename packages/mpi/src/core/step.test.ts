@@ -20,7 +20,7 @@ const asked = (call: number, ranks: number) => ({ type: "asked", call, ranks }) 
 const ended = (call: number, member: number, failed = false) =>
   ({ type: "ended", call, member, failed }) as const;
 
-it("gives the first member's value once all have ended", () => {
+it("returns the first member's value once all have finished", () => {
   const { next } = team(2);
   expect(next(0, asked(1, 2)).start).toEqual([{ call: 1, members: [0, 1] }]);
   expect(next(1, ended(1, 0)).settled).toEqual([]);
@@ -28,7 +28,7 @@ it("gives the first member's value once all have ended", () => {
   expect(next(2, ended(1, 1)).settled).toEqual([{ call: 1, how }]);
 });
 
-it("makes small calls side by side, and none overtakes a large one", () => {
+it("runs small calls concurrently, without overtaking a large one", () => {
   const { next } = team(4);
   const first = next(0, asked(1, 2), asked(2, 2), asked(3, 4), asked(4, 1));
   expect(first.start.map(({ members }) => members)).toEqual([
@@ -39,7 +39,7 @@ it("makes small calls side by side, and none overtakes a large one", () => {
   expect(next(2, ended(2, 2), ended(2, 3)).start).toEqual([{ call: 3, members: [0, 1, 2, 3] }]);
 });
 
-it("goes on after an error that all members have ended with", () => {
+it("continues after an error if all members have finished", () => {
   const { next } = team(2);
   next(0, asked(1, 2));
   expect(next(1, ended(1, 1, true)).abort).toEqual([{ call: 1, members: [0] }]);
@@ -48,7 +48,7 @@ it("goes on after an error that all members have ended with", () => {
   expect(next(3, asked(2, 2)).start).toHaveLength(1);
 });
 
-it("ends with a member that does not end after another has failed", () => {
+it("breaks the team if a member hangs after another has failed", () => {
   const { next, heartbeat } = team(3);
   next(0, asked(1, 2), asked(2, 1));
   expect(next(1, ended(1, 1, true)).wakeAtMs).toBe(3_001);
@@ -60,7 +60,7 @@ it("ends with a member that does not end after another has failed", () => {
   ]);
 });
 
-it("sees that members wait for each other, and lets long transfers be", () => {
+it("detects a deadlock, but allows long transfers", () => {
   const { next, heartbeat } = team(2);
   const waiting = { operation: "recv", sinceMs: 0, allowedMs: 0 };
   next(0, asked(1, 2));
@@ -73,7 +73,7 @@ it("sees that members wait for each other, and lets long transfers be", () => {
   expect(out.broken).toContain("wait for each other");
 });
 
-it("loses its calls with a member that dies or says nothing", () => {
+it("loses its calls when a member dies or stops responding", () => {
   const { next, heartbeat } = team(2);
   next(0, asked(1, 2));
   expect(next(6_999, heartbeat(0)).broken).toBeNull();
@@ -86,7 +86,7 @@ it("loses its calls with a member that dies or says nothing", () => {
   );
 });
 
-it("drops what nobody wants, and is not held up by it for long", () => {
+it("drops cancelled calls, and waits only briefly for them", () => {
   const { next, heartbeat } = team(1);
   next(0, asked(1, 1), asked(2, 1));
   expect(next(1, { type: "unwanted", call: 2 }).abort).toEqual([]);

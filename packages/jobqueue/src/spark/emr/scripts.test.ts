@@ -46,7 +46,7 @@ function calls(script: string, plan: EmrPlan): string[][] {
 const wordAfter = (words: readonly string[], option: string): string =>
   words[words.indexOf(option) + 1] ?? "";
 
-it("keeps what users write as it is, in shell and JSON", () => {
+it("preserves user input in shell and JSON quoting", () => {
   const nasty = `it's "$(touch ${home}/broken)" \`id\` \\ %s; #.mjs`;
   const plan = {
     ...usual,
@@ -84,7 +84,7 @@ it("names a subnet, with or without a key", () => {
   );
 });
 
-it("says where, if a region is given, in each call", () => {
+it("passes a given region to every AWS command", () => {
   for (const script of ["start.sh", "run.sh", "status.sh", "end.sh"]) {
     for (const words of calls(script, { ...usual, region: "eu-central-1" })) {
       expect(wordAfter(words, "--region"), script).toBe("eu-central-1");

@@ -82,7 +82,7 @@ it("packs packages that are developed beside the program, also those that need e
   expect(unpacked("app", "one")).toBe("one two b");
 });
 
-it("keeps packages side by side that are so here", () => {
+it("keeps sibling packages as siblings", () => {
   install("one", "one");
   install("two", "two", "../one");
   link("app/node_modules/one", "../../one");
@@ -90,7 +90,7 @@ it("keeps packages side by side that are so here", () => {
   expect(unpacked("app", "two")).toBe("two one");
 });
 
-it("shows what lies inside of another package", () => {
+it("exposes a nested package at the top level", () => {
   install("node_modules/a", "a");
   install("node_modules/a/dist/node_modules/@x/b", "b", "c");
   install("node_modules/a/dist/node_modules/c", "c");
@@ -98,7 +98,7 @@ it("shows what lies inside of another package", () => {
   expect(unpacked("", "@x/b", visible)).toBe("b c");
 });
 
-it("leaves out what no program loads, and nothing else", () => {
+it("omits only files that programs never load", () => {
   const loaded = ["index.js", "doc/node.js", "test/index.js", "prompt.md", "types.ts", "latest.js"];
   const read = ["index.d.ts", "index.js.map", "index.test.js", "README.md", "ChangeLog.md"];
   for (const name of [...loaded, ...read]) write(`node_modules/a/${name}`, "");
@@ -113,7 +113,7 @@ it("finds packages above the program's folder, as node does", () => {
   expect(modulesWith("@acme/other", home)).toBeNull();
 });
 
-it("knows which node runs elsewhere", () => {
+it("detects whether a Node binary runs on other machines", () => {
   const facts = { version: "v22.1.0", platform: "linux", arch: "x64", glibc: "2.28" };
   const plain = [
     "linux-vdso.so.1",
