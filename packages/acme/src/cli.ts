@@ -126,20 +126,17 @@ const actions: Actions = {
   },
 
   async list(flags) {
-    await registerBatchSystems();
     const { listCommand } = await import("./cluster-commands.js");
     await listCommand(flags);
   },
 
   async status(name, flags) {
-    await registerBatchSystems();
     const { statusCommand } = await import("./cluster-commands.js");
     await statusCommand(name, flags);
   },
 
   async top(name, flags) {
     await heedNohup();
-    await registerBatchSystems();
     const { topCommand } = await import("./cluster-commands.js");
     await topCommand(name, flags, stoppedBySignals);
   },
