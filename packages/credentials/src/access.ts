@@ -84,7 +84,6 @@ function accessOf(address: string, directory: ClusterDirectory | undefined): Acc
   throw new NoCredentialsError(address, `${clustersFolder()}${withoutHome()}`);
 }
 
-
 /**
  * Searches the contact files of the user's clusters for a scheduler's address. This lets the same user's
  * programs connect with only an address.

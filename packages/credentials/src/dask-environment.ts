@@ -64,7 +64,6 @@ function withoutToken(link: string): [string, boolean] {
   return [rest, rest !== link];
 }
 
-
 const writableForAll = 0o002;
 
 /**

@@ -44,7 +44,6 @@ export function folderOf(nameOrFolder: string): string {
 
 export const nameOf = (folder: string): string => basename(folder);
 
-
 /** Lists the names of the user's clusters, running or not. Works even if a directory cannot be opened. */
 export function listClusters(): string[] {
   const entries = orElse(() => entriesIn(clustersFolder()), []);

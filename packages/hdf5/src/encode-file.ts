@@ -177,7 +177,6 @@ function withMember(error: unknown, member: string): unknown {
   return new Hdf5Error(error.code, `${member}: ${error.message}`, fields, error);
 }
 
-
 /**
  * A template for small files that differ only in their numbers. Filling it in produces the same bytes as
  * encoding the file, in a tenth of the time.

@@ -54,7 +54,6 @@ function commonFlags(job: ResolvedJob): string[] {
   ];
 }
 
-
 /**
  * Returns the command that runs unmodified Dask workers in the background until the job ends, or undefined
  * if the job has none. Certificates are passed as paths on the shared file system, never as text.

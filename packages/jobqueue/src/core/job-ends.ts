@@ -28,7 +28,6 @@ export function sayEnds({ endings, out }: Turn): void {
   out.log.unshift(...lines);
 }
 
-
 /**
  * Records a failure and delays the next submission with exponential backoff. Gives up after repeated
  * failures, since those are unlikely to be caused by one bad node.

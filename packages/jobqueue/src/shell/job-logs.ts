@@ -35,7 +35,6 @@ async function found(path: string): Promise<string> {
   return name === undefined ? path : join(dirname(path), name);
 }
 
-
 /**
  * Removes the old logs of clusters that no longer exist. Such logs were kept because something went wrong.
  *

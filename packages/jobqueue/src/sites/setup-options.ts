@@ -151,7 +151,6 @@ export function memoryOptions(memoryMib: number | null, jobMib = memoryMib): Job
   return jobMib === null ? { memory } : { memory, jobMemory: `${jobMib}M` };
 }
 
-
 /** The options that setup functions have and clusters do not. */
 const setupOnly = [
   "partition",

@@ -55,7 +55,6 @@ export class TeamOutbox {
 
 export const newTeamOutbox = (): TeamOutbox => new TeamOutbox();
 
-
 interface TeamLimits {
   /** How long the remaining members have to finish after one has failed or the call is cancelled. */
   readonly graceMs: number;

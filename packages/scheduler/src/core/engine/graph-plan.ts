@@ -72,10 +72,7 @@ function internTemplate(
 ): { template: Template; dependencies: readonly number[] } {
   const known = state.templates.get(one.id);
   if (known !== undefined) return { template: known, dependencies: one.dependencies };
-  check(
-    one.body !== null,
-    `the template ${one.name} is no longer stored: it must be sent again`,
-  );
+  check(one.body !== null, `the template ${one.name} is no longer stored: it must be sent again`);
   const template = new Template(one.id, one.name, one.body);
   check(!template.isPickle || one.body.frames.length >= 2, "a Python template lacks frames");
   return { template, dependencies: one.dependencies };
