@@ -1,5 +1,6 @@
 // All generated pages of the reference, by their path. Writes nothing, so that the command and the
 // test of whether they are up to date share it.
+
 import type { DeclarationReflection } from "typedoc";
 import { fromRoot } from "../tidy/repository.js";
 import type { Api } from "./api-model.js";
@@ -7,6 +8,7 @@ import { apiPage, contextOf } from "./api-page.js";
 import { commandsPage } from "./commands-page.js";
 import { configurationPage } from "./configuration-page.js";
 import { errorsPage } from "./errors-page.js";
+import { mapOptionsPage, pythonKeywords } from "./map-options-page.js";
 import type { Page } from "./markdown.js";
 import { productSources } from "./product-source.js";
 
@@ -23,5 +25,7 @@ export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page
     ["docs/reference/commands.md", commands],
     ["docs/reference/configuration.md", configurationPage(sources, api, context)],
     ["docs/reference/errors.md", errorsPage(sources, context, isExported)],
+    ["docs/reference/map-options.md", mapOptionsPage()],
+    ["python/src/acme_js/_keywords.py", pythonKeywords()],
   ]);
 }

@@ -3,14 +3,10 @@
 import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
-import { type ClusterFlags, columnIn, type MapFlags } from "./map-options.js";
+import type { ClusterFlags, MapFlags } from "./map-options.js";
+import { columnIn, givenFlags } from "./option-flags.js";
 
-const perCallFlags = [
-  ["cpusPerCall", "cpusPerCall", "--cpus-per-call"],
-  ["memPerCall", "memPerCall", "--mem-per-call"],
-  ["gpusPerCall", "gpusPerCall", "--gpus-per-call"],
-  ["timeLimit", "timeLimitMs", "--time-limit"],
-] as const;
+const perCallFlags = (flags: ClusterFlags) => givenFlags(flags, ({ perCall }) => perCall);
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -72,7 +68,7 @@ export function resumedRequests(
   pmap: { readonly calls: readonly (readonly unknown[])[] },
   flags: ClusterFlags,
 ): PerCallOptions<unknown[]> {
-  const calls = perCallFlags.some(([key]) => columnIn(flags[key])) ? pmap.calls : [];
+  const calls = perCallFlags(flags).some(({ value }) => columnIn(value)) ? pmap.calls : [];
   const args = (calls[0] ?? []).map((_, at) => each(calls.map((call) => call[at])));
   const hint =
     "leave the option out to keep the values of the last start, or run the acme map command again " +
@@ -89,12 +85,10 @@ export function resumedRequests(
 function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: string) {
   const options: Record<string, unknown> = {};
   const columns = new Map<string, InputColumn>();
-  for (const [key, option, flag] of perCallFlags) {
-    const given = flags[key];
+  for (const { name: option, flag, value: given } of perCallFlags(flags)) {
     const name = columnIn(given);
     if (name === undefined) {
-      if (given !== undefined)
-        options[option] = key === "timeLimit" ? Number(given) * 1_000 : given;
+      options[option] = given;
       continue;
     }
     const where = `${flag} '${given}'`;
@@ -102,7 +96,7 @@ function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: strin
     const rows = rowNumbers(column);
     const values = column.cells.map((cell, at) => {
       const place = `${where}: row ${rows?.[at] ?? at + 1}`;
-      return cellValue(key, withPlainNumbers(cell), place);
+      return cellValue(option, withPlainNumbers(cell), place);
     });
     options[option] = { values, column: name, rows } satisfies CallValues<unknown>;
     columns.set(name, column);
@@ -110,13 +104,13 @@ function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: strin
   return { options: options as PerCallOptions<unknown[]>, columns: [...columns.values()] };
 }
 
-function cellValue(key: (typeof perCallFlags)[number][0], cell: unknown, place: string): unknown {
+function cellValue(option: string, cell: unknown, place: string): unknown {
   const text = String(cell ?? "").trim();
   if (text === "" || Number.isNaN(cell)) {
     throw new MapUsageError(`${place} has no value in that column: give one for every row`);
   }
-  if (key === "memPerCall") return cell;
-  if (key !== "timeLimit") return Number.isNaN(Number(text)) ? cell : Number(text);
+  if (option === "memPerCall") return cell;
+  if (option !== "timeLimitMs") return Number.isNaN(Number(text)) ? cell : Number(text);
   if (Number(text) > 0) return Number(text) * 1_000;
   throw new MapUsageError(`${place} has ${text}: give seconds, above 0`);
 }

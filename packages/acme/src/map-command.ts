@@ -31,6 +31,7 @@ import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { readShape, splitWords } from "./map-words.js";
 import { memoryLine } from "./memory-output.js";
+import { optionsFromFlags } from "./option-flags.js";
 import { pythonMap } from "./python-map.js";
 import { checkShellSigns } from "./shell-signs.js";
 
@@ -74,21 +75,15 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const pmap = isPython
     ? await pythonMap({ fn, inputs, mapOf }, { ...flags, inputs: given }, warn)
     : mapOf(fn, inputs);
-  const { outputDir, resultShape, resultDtype } = flags;
-  const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
+  const { resultShape } = flags;
   return compute(pmap, flags, {
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
-    outputDir,
-    resultDtype,
-    resultDims,
-    units,
-    cleanupPayload,
-    seed,
     inputWarnings,
     // Also on a cluster that is there: its own workers make the calls.
-    python: isPython ? true : undefined,
-    ...(flags.command === undefined && { needs, makes }),
+    python: isPython ? (flags.python ?? true) : undefined,
+    // A program carries its declared files itself.
+    ...(flags.command !== undefined && { needs: undefined, makes: undefined }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   }).catch((error: unknown) => {
     const hasWorkbook = flags.inputs.some(({ text }) => /\.xlsx$/i.test(text));
@@ -232,8 +227,8 @@ async function compute(
   flags: ClusterFlags,
   options: WithPerCall<ComputeMapOptions, unknown[]>,
 ): Promise<MapOutcome> {
-  const { detach, then: thenCommand, coordinator, coordinatorOption: coordinatorOptions } = flags;
-  const ofDetached = definedOnly({ thenCommand, coordinator, coordinatorOptions });
+  const { detach } = flags;
+  const ofDetached = optionsFromFlags(flags, "detach");
   if (!detach && Object.keys(ofDetached).length > 0) {
     throw new MapUsageError("--then, --coordinator and --coordinator-option need --detach");
   }
@@ -253,7 +248,7 @@ async function compute(
     return isValues ? values(results, options) : places(pmap, flags, results);
   };
   // Options that are undefined count as given, where some make no sense together.
-  const all = { ...definedOnly({ ...options, client }), ...optionsOf(flags) };
+  const all = definedOnly({ ...optionsOf(flags), ...options, client });
   try {
     if (detach)
       return { lines: [(await pmap.detach({ ...all, ...ofDetached })).folder], exitCode: 0 };
@@ -270,37 +265,14 @@ async function compute(
 }
 
 function optionsOf(flags: ClusterFlags): ComputeMapOptions {
-  const { workers: nWorkers, partition, mem: memPerWorker, onError, retries, container } = flags;
-  const { gracePeriod, acceptNewCode, setupTimeout, interactive, local, python } = flags;
-  const { batchSystem, walltime, account, prologue } = flags;
-  const { maxMem, maxWalltime, jobOption: jobOptions } = flags;
-  const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
-  return definedOnly({
-    nWorkers,
-    partition,
-    memPerWorker,
-    retries,
-    setupTimeout,
-    local,
-    container,
-    python,
-    batchSystem,
-    allocation: flags.allocation,
-    walltime,
-    account,
-    prologue,
-    jobOptions,
-    maxMem,
-    maxWalltime,
-    interactive,
-    onError,
-    gracePeriodMs: gracePeriod && gracePeriod * 1_000,
-    callsPerProcess: flags.callsPerProcess,
-    ignore: flags.ignore,
-    resume: Object.values(resume).some(Boolean) ? resume : undefined,
-    advice: "shell" as const,
+  const resume = optionsFromFlags(flags, "resume");
+  return {
+    ...optionsFromFlags(flags),
+    resume: Object.keys(resume).length > 0 ? resume : undefined,
+    interactive: flags.interactive,
+    advice: "shell",
     progress: flags.quiet !== true,
-  });
+  };
 }
 
 async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client | undefined> {

@@ -1,50 +1,25 @@
 // The words of `acme map`, `acme resume` and `acme results`: which there are and what people read
 // about them. What they do is told from outside.
+
 import type { TableFormat } from "@acme/client";
 import { type ValueType, valueTypes } from "@acme/config/names";
+import { mapFlagGroups as groups, type MapOption } from "@acme/runtime/text";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { GivenInput } from "./map-inputs.js";
+import { addFlags, count, counts } from "./option-flags.js";
 
-/** What all three can be told of where a map runs. */
+/** The shared flags that the commands read themselves. The others reach the map through the option table. */
 export interface ClusterFlags {
-  workers?: number;
-  partition?: string;
-  mem?: string;
-  /** This, the next two and `timeLimit` may name a column, as `{cpus}`. */
-  cpusPerCall?: number | string;
-  memPerCall?: string;
-  gpusPerCall?: number | string;
-  batchSystem?: string;
-  allocation?: boolean;
-  walltime?: string;
-  maxMem?: string;
-  maxWalltime?: string;
+  [other: string]: unknown;
   detach?: boolean;
-  then?: string;
-  coordinator?: "job" | "here";
-  coordinatorOption?: readonly string[];
-  account?: string;
-  prologue?: readonly string[];
-  jobOption?: readonly string[];
-  local?: boolean;
   python?: string;
-  callsPerProcess?: number;
-  container?: "auto" | "linked";
   cluster?: string;
   scheduler?: string;
-  onError: "throw" | "continue" | "fail-fast";
-  retries?: number;
-  timeLimit?: number | string;
-  gracePeriod?: number;
-  setupTimeout?: number;
-  /** False: nobody is asked anything. */
   interactive: boolean;
   acceptNewCode?: boolean;
   update?: boolean;
   dryRun?: boolean;
   json?: boolean;
-  ignore?: readonly string[];
-  redo?: readonly number[];
   paths?: boolean;
   quiet?: boolean;
 }
@@ -53,7 +28,6 @@ export interface MapFlags extends ClusterFlags {
   command?: string;
   inputs: readonly GivenInput[];
   type?: Readonly<Record<string, ValueType>>;
-  seed?: number;
   needs?: readonly string[];
   makes?: readonly string[];
   times?: number;
@@ -62,10 +36,6 @@ export interface MapFlags extends ClusterFlags {
   pack?: boolean;
   outputDir?: string;
   resultShape?: string;
-  resultDtype?: string;
-  resultDims?: readonly string[];
-  units?: string;
-  cleanupPayload?: boolean;
   reads?: "text" | "lines" | "json" | "numbers" | "none";
   exitCodes?: readonly number[];
   env: Readonly<Record<string, string>>;
@@ -174,13 +144,11 @@ function addMap(acme: Command, actions: MapActions): void {
     .option("-s, --share <value>", "value passed to every call; repeatable", noteInput(true))
     .option("--grid", "run every combination of the inputs (parameter sweep)")
     .option("--times <n>", "number of calls, if no input determines it", count)
-    .option("--type <name=type>", `type of an input or column: ${types}`, statedType)
-    .option("--needs <path>", "file, folder or glob each call reads, as {0}.nii; repeatable", more)
-    .option("--makes <path>", "file, folder or glob each call must write; repeatable", more)
-    .option("--seed <n>", "base seed for the per-call random seeds (default: random)", count);
-  addOutput(map);
+    .option("--type <name=type>", `type of an input or column: ${types}`, statedType);
+  addFlags(map, Object.values(groups.inputs));
+  addFlags(map.optionsGroup("Results:"), Object.values(groups.results));
   addProgram(map);
-  addCluster(map);
+  addSharedFlags(map);
   map.addHelpText("after", mapHelp).action((target: string | undefined, options) => {
     const given = [...inputs];
     inputs.length = 0;
@@ -204,45 +172,13 @@ function statedType(text: string, before: Readonly<Record<string, ValueType>> = 
   throw new InvalidArgumentError(`Give NAME=${valueTypes.join("|")}; the first input is called 0.`);
 }
 
-function addOutput(map: Command): void {
-  map
-    .optionsGroup("Results:")
-    .option("-o, --output-dir <folder>", "run folder for the results (default: ./ACME_<time>)")
-    .addOption(
-      new Option("--output <kind>", "how results are stored")
-        .choices(["files", "packed", "single", "serialized", "memory", "none"])
-        .default("files"),
-    )
-    .addOption(
-      new Option("--pack", "append results and logs to a few files, not one per call").conflicts(
-        "output",
-      ),
-    )
-    .option("--result-shape <sizes>", "stack results into one array, as 28,28,_ (_: the call axis)")
-    .option("--result-dtype <name>", "NumPy dtype of the stored results, as float32")
-    .option("--result-dims <names>", "dimension names for --result-shape, as x,y,subject", list)
-    .option("--units <text>", "physical unit of the stacked array, as mV")
-    .addOption(containerOption())
-    .option("--cleanup-payload", "delete the per-call files once the container holds all results");
-}
-
-const containerOption = (): Option =>
-  new Option(
-    "--container <kind>",
-    "whether the HDF5 container copies the results (auto) or links to the per-call files",
-  ).choices(["auto", "linked"]);
-
-const more = (text: string, before: readonly string[] = []): string[] => [...before, text];
-
-const list = (text: string): string[] => text.split(",").map((name) => name.trim());
-
 function addProgram(map: Command): void {
   const reads = new Option("--reads <kind>", "how to parse the program's stdout (default: text)");
   map
     .optionsGroup("Programs:")
     .option("-c, --command <line>", "run a program; {0} and {name} are replaced by inputs")
     .addOption(reads.choices(["text", "lines", "json", "numbers", "none"]))
-    .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", codes)
+    .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", counts)
     .option("--env <name=value>", "environment variable for the program; repeatable", variable)
     .option("--cwd <folder>", "working directory of the program")
     .option("--stdin <text>", "text for the program's standard input, as {0}")
@@ -255,9 +191,13 @@ function addResume(acme: Command, actions: MapActions): void {
     .description("resume a run: compute only the calls that are missing or failed")
     .argument("<folder>", folderHelp)
     .option("--name <function>", nameHelp)
-    .option("--function <function>", "use the current version of the function, as ./a.ts#compute")
-    .addOption(containerOption().helpGroup("Results:"));
-  addCluster(resume);
+    .option("--function <function>", "use the current version of the function, as ./a.ts#compute");
+  const ofResults: MapOption[] = Object.values(groups.results);
+  addFlags(
+    resume.optionsGroup("Results:"),
+    ofResults.filter(({ kept }) => kept),
+  );
+  addSharedFlags(resume);
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
 
@@ -303,90 +243,19 @@ function addResults(acme: Command, actions: MapActions): void {
     .action((folder: string, options) => actions.results(folder, options));
 }
 
-function addCluster(command: Command): void {
-  const systems = "slurm (default if available), pbs, sge, lsf, moab, htcondor, oar";
-  command
-    .optionsGroup("Resources and jobs:")
-    .option("-w, --workers <n>", "number of workers to start", count)
-    .option("-p, --partition <name>", "partition (queue) to submit the jobs to")
-    .option("-m, --mem <size>", "memory per worker, shared by its calls, as 8GB")
-    .option("--cpus-per-call <n>", "CPUs of each call, or a {column}; sets OMP_NUM_THREADS", counts)
-    .option(
-      "--mem-per-call <size>",
-      "memory of each call, as 8GB, or a {column} of the input table",
-    )
-    .option(
-      "--gpus-per-call <n>",
-      "GPUs of each call, or a {column}; sets CUDA_VISIBLE_DEVICES",
-      counts,
-    )
-    .option("--batch-system <name>", `batch system: ${systems}`)
-    .option("--walltime <time>", "time limit of each job, as 2:00:00")
-    .option("--account <name>", "account to charge the jobs to")
-    .option("--prologue <line>", "job setup line, as 'module load fsl'; repeatable", more)
-    .option("--job-option <option>", "extra job directive, as --qos=long; repeatable", more)
-    .option("--allocation", "run on the nodes of the enclosing SLURM allocation; submit no job")
-    .option("--local", "run on this machine even if a batch system is available")
-    .option("--python <interpreter>", "Python interpreter (default: the active environment's)")
-    .option("--calls-per-process <n>", "start a new Python process after this many calls", count)
-    .option("--setup-timeout <seconds>", "how long to wait for the first worker", seconds)
+/** Adds the flags that `acme map` and `acme resume` have in common. */
+function addSharedFlags(command: Command): void {
+  addFlags(command.optionsGroup("Resources and jobs:"), Object.values(groups.resources))
     .option("--cluster <name>", "use a running cluster by name (see acme list)")
     .option("--scheduler <address>", "use a running cluster by scheduler address");
-  const where = "run the coordinator in one of the jobs (default) or as a background process here";
+  addFlags(command.optionsGroup("Detaching:"), Object.values(groups.detaching));
+  addFlags(command.optionsGroup("Failures:"), Object.values(groups.failures));
+  addFlags(command.optionsGroup("Reruns:"), Object.values(groups.reruns));
   command
-    .optionsGroup("Detaching:")
-    .option("--detach", "submit the run and exit; see acme results and acme cancel")
-    .option("--then <command>", "shell command to run when the run ends; gets a summary on stdin")
-    .addOption(new Option("--coordinator <where>", where).choices(["job", "here"]))
-    .option(
-      "--coordinator-option <option>",
-      "add a job that only coordinates, with this directive",
-      more,
-    )
-    .optionsGroup("Failures:")
-    .addOption(
-      new Option("--on-error <what>", "when a call fails: fail at the end, continue, or stop now")
-        .choices(["throw", "continue", "fail-fast"])
-        .default("throw"),
-    )
-    .option("--retries <n>", "number of times to retry a failed call (default: 0)", count)
-    .option("--time-limit <seconds>", "time limit for each attempt of a call, or a {column}", times)
-    .option("--grace-period <seconds>", "delay between SIGTERM and SIGKILL (default: 5)", seconds)
-    .option("--max-mem <size>", "retry out-of-memory calls with double the memory, up to this size")
-    .option("--max-walltime <time>", "retry timed-out calls with double the walltime, up to this")
-    .optionsGroup("Reruns:")
-    .option("--update", "compute only new and outdated calls; keep the other results")
-    .option("--dry-run", "show what --update would compute, without running anything")
-    .option("--json", "with --dry-run: print the plan as JSON to stdout")
-    .option("--ignore <pattern>", "files that are no dependencies, as 'cache/'; repeatable", more)
-    .option("--redo <calls>", "recompute the calls with these numbers, as 3,7", codes)
-    .option("--accept-new-code", "keep existing results although the function has changed")
     .optionsGroup("Output:")
     .option("--paths", "print the path of each call's result instead of the container's")
     .option("--no-interactive", "never prompt, even on a terminal")
     .option("-q, --quiet", "print no progress messages, only errors and warnings of wrong values");
-}
-
-function count(text: string): number {
-  if (/^\d+$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("Give a whole number.");
-}
-
-function seconds(text: string): number {
-  if (Number(text) > 0) return Number(text);
-  throw new InvalidArgumentError("Give seconds, above 0.");
-}
-
-/** `mem` of `{mem}`. */
-export const columnIn = (value: unknown): string | undefined =>
-  typeof value === "string" ? /^\{([^{}]+)\}$/.exec(value)?.[1] : undefined;
-
-const counts = (text: string) => (columnIn(text) === undefined ? count(text) : text);
-
-const times = (text: string) => (columnIn(text) === undefined ? seconds(text) : text);
-
-function codes(text: string): number[] {
-  return text.split(",").map((word) => count(word.trim()));
 }
 
 function variable(text: string, before: Readonly<Record<string, string>> = {}) {

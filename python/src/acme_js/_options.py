@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from acme_js._arguments import Calls
+from acme_js._keywords import DETACH, IN_SECONDS, NAMES, PER_CALL, RESUME
 
 #: They are never passed on to the function.
 OF_ACME = frozenset(
@@ -16,22 +17,13 @@ OF_ACME = frozenset(
     single_file write_pickle partition n_workers mem_per_worker setup_timeout setup_interactive
     stop_client verbose dryrun logfile""".split()
 )
-#: A parameter of the function takes precedence over these.
-OURS = frozenset(
-    """cpus_per_call mem_per_call gpus_per_call time_limit grace_period walltime max_mem
-    max_walltime account prologue job_options batch_system allocation local parallelism retries
-    on_error seed needs makes ignore calls_per_process python result_dims units container pack
-    cleanup_payload fsync attributes update accept_new_code redo progress
-    initializer initargs""".split()
-)
-OF_DETACH = frozenset(["then", "coordinator", "coordinator_options"])
+OF_DETACH = frozenset(DETACH)
 #: These are pickled with the function, so a stored run cannot be given others.
 OF_CODE = ("initializer", "initargs")
+#: The options that ACME lacks. A parameter of the function with such a name takes precedence.
+OURS = frozenset([*NAMES, *OF_CODE]) - OF_ACME - OF_DETACH
 
-_PER_CALL = ("cpus_per_call", "mem_per_call", "gpus_per_call", "time_limit")
-_IN_SECONDS = ("time_limit", "grace_period")
 _OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
-_RESUME = ("update", "accept_new_code", "redo")
 #: Node, which checks the other options, does not get these as they are.
 _SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
 
@@ -83,7 +75,7 @@ def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, 
         raise ValueError(f"{' and '.join(outputs)} contradict each other: leave one out")
     if outputs:
         options["output"] = _OUTPUTS[outputs[0]]
-    resume = {camel_case(name): options.pop(name) for name in _RESUME if name in options}
+    resume = {NAMES[name]: options.pop(name) for name in RESUME if name in options}
     options.update({"resume": resume} if resume else {})
     dtype = options.pop("result_dtype", "float")
     if "result_shape" in options:
@@ -91,15 +83,13 @@ def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, 
 
         options["result_shape"] = ["inf" if x == math.inf else x for x in options["result_shape"]]
         options["result_dtype"] = numpy.dtype(dtype).name
-    for name in _PER_CALL:
+    for name in PER_CALL:
         if callable(options.get(name)) and calls is not None:
             each_call = map(calls.arguments, range(calls.count))
             options[name] = {"values": [options[name](*args, **named) for args, named in each_call]}
-    for name in options.keys() & _IN_SECONDS:
-        options[f"{name}_ms"] = _milliseconds(name, options.pop(name))
-    if "then" in options:
-        options["then_command"] = options.pop("then")
-    return {camel_case(name): value for name, value in options.items()}
+    for name in options.keys() & IN_SECONDS:
+        options[name] = _milliseconds(name, options[name])
+    return {NAMES.get(name, name): value for name, value in options.items()}
 
 
 def _milliseconds(name: str, seconds: Any) -> Any:

@@ -11,6 +11,14 @@ export {
   shortenMiddle,
   sizeText,
 } from "./format.js";
+export { isInMilliseconds, longFlag, type MapOption, type OptionCheck } from "./map-option.js";
+export {
+  type ComputeOptionName,
+  computeOptionNames,
+  type MapOptionWith,
+  mapFlagGroups,
+  mapOptions,
+} from "./map-option-table.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { threadVariables } from "./thread-variables.js";

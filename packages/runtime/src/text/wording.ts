@@ -1,6 +1,8 @@
 // Supports messages that mention options. The JavaScript API, `acme map` and Python spell options
 // differently, and a worker does not know which of them started the map, so such a message is a function of
 // the spelling.
+import { longFlag } from "./map-option.js";
+import { mapOptions } from "./map-option-table.js";
 
 /** The interface that the message's reader uses. The default is `"program"`, the JavaScript API. */
 export type Reader = "program" | "shell" | "python" | undefined;
@@ -19,54 +21,25 @@ export type Spelling = (option: string, flag?: string, python?: string) => strin
  */
 export type Wording = string | ((spell: Spelling) => string);
 
-const flags: Readonly<Record<string, string>> = {
-  account: "--account",
-  batchSystem: "--batch-system",
-  allocation: "--allocation",
-  callsPerProcess: "--calls-per-process",
-  cleanupPayload: "--cleanup-payload",
-  container: "--container",
-  cpusPerCall: "--cpus-per-call",
-  exitCodes: "--exit-codes",
-  gpusPerCall: "--gpus-per-call",
-  gracePeriodMs: "--grace-period",
-  ignore: "--ignore",
-  jobExtra: "--job-option",
-  jobOptions: "--job-option",
-  local: "--local",
-  maxMem: "--max-mem",
-  maxWalltime: "--max-walltime",
-  memPerCall: "--mem-per-call",
-  memPerWorker: "--mem",
-  needs: "--needs",
-  nWorkers: "--workers",
-  outputDir: "--output-dir",
-  partition: "--partition",
-  prologue: "--prologue",
-  python: "--python",
-  resultDims: "--result-dims",
-  resultDtype: "--result-dtype",
-  resultShape: "--result-shape",
-  setupTimeout: "--setup-timeout",
-  timeLimitMs: "--time-limit",
-  walltime: "--walltime",
-};
+/** Flags by option name. The first two belong to `command()` and to batch clusters, the others to maps. */
+const flags: Record<string, string> = { exitCodes: "--exit-codes", jobExtra: "--job-option" };
 
-/** Python keywords that are not simply the flag with underscores. */
-const keywords: Readonly<Record<string, string>> = {
+/** Python's spelling by flag. Listed here are the flags that a message shows with a value in Python. */
+const keywords: Record<string, string> = {
   "--accept-new-code": "accept_new_code=True",
   "--allocation": "allocation=True",
-  "--container linked": 'container="linked"',
-  "--coordinator-option": "coordinator_options",
   "--dry-run": "plan()",
-  "--job-option": "job_options",
   "--local": "local=True",
-  "--mem": "mem_per_worker",
   "--output memory": "write_worker_results=False",
   "--pack": "pack=True",
   "--update": "update=True",
-  "--workers": "n_workers",
 };
+
+for (const [name, { flag, python }] of Object.entries(mapOptions)) {
+  if (flag === undefined) continue;
+  flags[name] = longFlag(flag);
+  if (python !== undefined) keywords[longFlag(flag)] ??= python;
+}
 
 function inPython(flag: string): string {
   if (Object.hasOwn(keywords, flag)) return keywords[flag] as string;

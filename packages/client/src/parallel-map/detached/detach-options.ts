@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { type RunPaths, sessionsIn } from "@acme/runs";
-import { type Reader, spellingFor } from "@acme/runtime/text";
+import { type MapOptionWith, mapOptions, type Reader, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
 import { otherOwnerOf } from "../status/run-author.js";
@@ -21,11 +21,9 @@ export interface OwnDetachOptions {
   readonly coordinatorOptions?: string | readonly string[] | undefined;
 }
 
-const flags = {
-  thenCommand: "--then",
-  coordinator: "--coordinator",
-  coordinatorOptions: "--coordinator-option",
-} as const;
+const keptNames = Object.entries(mapOptions)
+  .filter(([, { target, kept }]) => target === "detach" && kept)
+  .map(([name]) => name as MapOptionWith<{ target: "detach" }>);
 
 const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.json");
 
@@ -40,14 +38,10 @@ export async function withEarlierOptions(
 ): Promise<{ readonly options: OwnDetachOptions; readonly note: string | undefined }> {
   const earlier = readJson<OwnDetachOptions>(pathOf(paths));
   if (earlier === undefined) return { options: given, note: await notStoredText(paths, given) };
-  const names = (Object.keys(flags) as (keyof typeof flags)[]).filter(
-    (name) => given[name] === undefined && Boolean(earlier[name]),
-  );
+  const names = keptNames.filter((name) => given[name] === undefined && Boolean(earlier[name]));
   if (names.length === 0) return { options: given, note: undefined };
   const spell = spellingFor(reader);
-  const text = names
-    .map((name) => `${spell(name, flags[name])} ${inspect(earlier[name])}`)
-    .join(", ");
+  const text = names.map((name) => `${spell(name)} ${inspect(earlier[name])}`).join(", ");
   // Their command would mail them, or worse, in this user's name.
   const owner = otherOwnerOf([pathOf(paths)]);
   if (owner !== undefined) return { options: given, note: `not taken over from ${owner}: ${text}` };
@@ -61,9 +55,10 @@ async function notStoredText(
   given: OwnDetachOptions,
 ): Promise<string | undefined> {
   const words = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
-  const lost = Object.entries(flags).flatMap(([name, flag]) => {
+  const lost = keptNames.flatMap((name) => {
+    const flag = spellingFor("shell")(name);
     const wasGiven = words.some((word) => String(word).split("=")[0] === flag);
-    return wasGiven && given[name as keyof typeof flags] === undefined ? flag : [];
+    return wasGiven && given[name] === undefined ? flag : [];
   });
   if (lost.length === 0) return undefined;
   return `WARNING: an earlier version has not stored ${lost.join(" and ")}; to keep it, cancel and give it again`;

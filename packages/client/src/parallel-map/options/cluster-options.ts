@@ -3,7 +3,7 @@
 import { LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
-import { type Reader, spellingFor } from "@acme/runtime/text";
+import { computeOptionNames, type Reader, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import type { CallNeeds, JobWish, ProvideOptions } from "../../provide-options.js";
 import type { ClusterHandle } from "../../target.js";
@@ -48,45 +48,6 @@ export interface SizedOptions
   readonly progress?: boolean | undefined;
   readonly advice?: Reader;
 }
-
-/** A test of an option's value, and what to give instead. */
-export type Rule = readonly [isRight: (value: unknown) => boolean, wanted: string];
-
-const isText = (value: unknown): boolean => typeof value === "string" && value !== "";
-const wholeFrom = (least: number): Rule => [
-  (value) => Number.isSafeInteger(value) && Number(value) >= least,
-  `a whole number of at least ${least}`,
-];
-const time: Rule = [(value) => isText(value) || Number(value) > 0, 'a time such as "2:00:00"'];
-const lines: Rule = [(value) => [value].flat().every(isText), "a string or a list of strings"];
-
-/** For sbatch a number alone means megabytes; here it is bytes, so small ones are mistakes. */
-function isMemory(value: unknown): boolean {
-  try {
-    return parseBytes(value as string) >= optionLimits.leastCallBytes;
-  } catch {
-    return false;
-  }
-}
-
-export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>> = {
-  cpusPerCall: wholeFrom(1),
-  memPerCall: [isMemory, 'a size with its unit, such as "4 GB"'],
-  maxMem: [isMemory, 'a size with its unit, such as "64 GB"'],
-  gpusPerCall: wholeFrom(0),
-  nWorkers: true,
-  local: [(value) => typeof value === "boolean", "true or false"],
-  partition: true,
-  memPerWorker: true,
-  setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds, 0 or more"],
-  batchSystem: [isText, 'a name such as "slurm" or "sge"'],
-  allocation: [(value) => typeof value === "boolean", "true or false"],
-  walltime: time,
-  maxWalltime: time,
-  account: [isText, "a name"],
-  prologue: lines,
-  jobOptions: lines,
-};
 
 /** @throws ArgumentError */
 export function refuseContradictions(options: MapClusterOptions): void {
@@ -161,19 +122,16 @@ export function clusterWish(
   };
 }
 
-const ofJobs = [
-  ...["batchSystem", "walltime", "account", "prologue", "jobOptions"],
-  ...["maxMem", "maxWalltime", "allocation"],
-] as const;
+/** Options that are reported as ignored on a local cluster. A partition is not, so that a script runs anywhere. */
+const ofJobs = computeOptionNames(({ scope }) => scope === "jobs" || scope === "submission").filter(
+  (name) => name !== "partition",
+);
 
-/** They describe the jobs that a map submits, and mean nothing inside an allocation. */
-export const ofSubmission = [
-  ...["partition", "batchSystem", "walltime", "account", "jobOptions"],
-  ...["maxMem", "maxWalltime"],
-] as const;
+/** Options for the jobs that a map submits. They have no effect inside an allocation. */
+export const ofSubmission = computeOptionNames(({ scope }) => scope === "submission");
 
-/** They describe a cluster that the map starts by itself. */
-export const ofOwnCluster = ["nWorkers", "partition", "memPerWorker", ...ofJobs] as const;
+/** Options for a cluster that the map starts itself. */
+export const ofOwnCluster = computeOptionNames(({ scope }) => scope !== undefined);
 
 /**
  * What there is to say of options that do nothing on this cluster, or less than one may think.
@@ -186,8 +144,10 @@ export function clusterNotes(
   found?: string,
 ): string[] {
   const spell = spellingFor(options.advice);
-  const ignored = (names: readonly (keyof MapClusterOptions)[], why: string) => {
-    const given = names.filter((name) => options[name] !== undefined).map((name) => spell(name));
+  const ignored = (names: readonly string[], why: string) => {
+    const given = names
+      .filter((name) => Reflect.get(options, name) !== undefined)
+      .map((name) => spell(name));
     return given.length === 0 ? [] : [`ignored, since ${why}: ${given.join(", ")}`];
   };
   if (found !== undefined) return ignored(ofOwnCluster, `${found} has its workers already`);

@@ -2,7 +2,7 @@
 // can be refused is refused before anything is written or sent.
 
 import { inspect } from "node:util";
-import { callLimits, type DeclaredFilesOptions, readDeclared } from "@acme/calls";
+import { type DeclaredFilesOptions, readDeclared } from "@acme/calls";
 import type { Attributes } from "@acme/hdf5";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import {
@@ -13,24 +13,18 @@ import {
   resultLayout,
   type StorageRules,
 } from "@acme/runs";
-import { spellingFor } from "@acme/runtime/text";
+import { computeOptionNames, mapOptions, spellingFor } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
-import { gracePeriods, isGracePeriod } from "../../command/command.js";
 import { isClient } from "../../current-client.js";
-import { ofTasks, type TaskOptions } from "../../task-options.js";
+import type { TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { Inputs } from "../inputs/inputs.js";
-import {
-  clusterRules,
-  type MapClusterOptions,
-  type Rule,
-  refuseContradictions,
-  taskNeeds,
-} from "./cluster-options.js";
+import { type MapClusterOptions, refuseContradictions, taskNeeds } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-facts.js";
 import { optionLimits } from "./limits.js";
+import { checkOf } from "./option-checks.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
@@ -199,72 +193,9 @@ export interface CheckedStorage extends StorageRules {
   readonly notes: readonly string[];
 }
 
-const isBoolean = (value: unknown): boolean => typeof value === "boolean";
-const isText = (value: unknown): boolean => typeof value === "string";
-const isSeed = (value: unknown): boolean =>
-  Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < callLimits.seeds;
-
-function isResume(value: unknown): boolean {
-  const { update = false, plan = false, redo = [] } = (value ?? {}) as ResumeOptions;
-  return (
-    isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
-  );
-}
-
-const trueOrFalse: Rule = [isBoolean, "true or false"];
-
-/** Every option, with a rule where another value would mean something else than was meant. */
-const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
-  output: true,
-  outputDir: [isText, "a path"],
-  resultShape: true,
-  resultDtype: true,
-  resultDims: true,
-  units: [isText, 'a string such as "mV"'],
-  cleanupPayload: trueOrFalse,
-  container: [(value) => value === "auto" || value === "linked", '"auto" or "linked"'],
-  attributes: true,
-  cleanupThresholdDays: true,
-  resume: [
-    isResume,
-    "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
-  ],
-  needs: true,
-  makes: true,
-  ignore: [
-    (value) => [value].flat().every((one) => isText(one) && one !== ""),
-    "a pattern or a list of patterns",
-  ],
-  inputWarnings: true,
-  fsync: true,
-  client: true,
-  ...clusterRules,
-  python: [(value) => value === true || (isText(value) && value !== ""), "an interpreter, or true"],
-  callsPerProcess: [
-    (value) => Number.isSafeInteger(value) && Number(value) > 0,
-    "a whole number of at least 1",
-  ],
-  stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],
-  seed: [isSeed, "below 2^32, from 0 on"],
-  verbose: trueOrFalse,
-  logfile: [(value) => isText(value) || isBoolean(value), "a path, true or false"],
-  onProgress: true,
-  progress: true,
-  interactive: trueOrFalse,
-  advice: [
-    (value) => ["program", "shell", "python"].includes(value as string),
-    '"program", "shell" or "python"',
-  ],
-  onError: true,
-  timeLimitMs: true,
-  gracePeriodMs: [isGracePeriod, gracePeriods],
-  maxInFlight: true,
-  parallelism: true,
-  handleSignals: true,
-  ...ofTasks,
-};
-
-const names = Object.keys(rules) as (keyof ComputeMapOptions)[];
+// The compiler checks here that the table and `ComputeMapOptions` have the same names.
+const names = computeOptionNames() satisfies (keyof ComputeMapOptions)[];
+mapOptions satisfies Record<keyof ComputeMapOptions, unknown>;
 
 const ofArrays = ["resultShape", "resultDtype", "resultDims", "units"] as const;
 
@@ -345,10 +276,10 @@ function refuseWrong(options: ComputeMapOptions): void {
   }
   for (const name of names) {
     const value = options[name];
-    const rule = rules[name];
-    if (value === undefined || rule === true || rule[0](value)) continue;
+    const check = checkOf(name);
+    if (value === undefined || check === undefined || check.isValid(value)) continue;
     throw new ArgumentError(
-      (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${rule[1]}`,
+      (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${check.expected}`,
     );
   }
 }

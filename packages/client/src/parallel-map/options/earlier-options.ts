@@ -4,7 +4,7 @@
 import { inspect } from "node:util";
 import type { RunPaths } from "@acme/runs";
 import { sessionsIn } from "@acme/runs";
-import { spellingFor } from "@acme/runtime/text";
+import { computeOptionNames, isInMilliseconds, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
 import type { CallRequests } from "../inputs/call-requests.js";
@@ -16,29 +16,7 @@ type Given = WithPerCall<ComputeMapOptions>;
 
 const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
 
-const ofCalls = [
-  "retries",
-  "timeLimitMs",
-  "gracePeriodMs",
-  "parallelism",
-  "maxInFlight",
-  "cpusPerCall",
-  "memPerCall",
-  "gpusPerCall",
-  "resources",
-  "slots",
-  "ranks",
-  "executor",
-  "memoryBytes",
-  "maxDurationMs",
-  "priority",
-  "python",
-  "callsPerProcess",
-  "needs",
-  "makes",
-] as const;
-
-const kept = [...ofCluster, ...ofCalls, "container"] as const;
+const kept = computeOptionNames((option) => option.kept);
 
 /** An option that is given now, and the earlier ones that it would contradict. */
 const replacing = [
@@ -153,11 +131,11 @@ function optionTexts(options: Given, names: readonly (keyof Given)[], given: Giv
     }
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
     if (name === "allocation") return spell("allocation: true", "--allocation");
-    if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
     // Flags and Python's keywords take seconds.
     const isSeconds =
-      (given.advice === "shell" || given.advice === "python") &&
-      /^(?:timeLimit|gracePeriod)Ms$/.test(name);
+      isInMilliseconds(name) &&
+      mapOptions[name].flag !== undefined &&
+      (given.advice === "shell" || given.advice === "python");
     return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
   });
 }

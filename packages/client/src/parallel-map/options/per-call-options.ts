@@ -12,9 +12,10 @@ import {
   perCallNames,
 } from "../inputs/call-requests.js";
 import { callArguments, type Inputs } from "../inputs/inputs.js";
-import { clusterRules, type Rule, refuseContradictions } from "./cluster-options.js";
+import { refuseContradictions } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 import { optionLimits } from "./limits.js";
+import { type Check, checkOf } from "./option-checks.js";
 
 /**
  * The options of a map that may be functions of a call's arguments. Each function is called once per call, before
@@ -49,15 +50,13 @@ type OfArguments = (...args: unknown[]) => unknown;
 export const isCallValues = (value: unknown): value is CallValues<unknown> =>
   Array.isArray((value as Partial<CallValues> | null | undefined)?.values);
 
-const rules: Readonly<Record<PerCallName, Rule>> = {
-  cpusPerCall: clusterRules.cpusPerCall as Rule,
-  memPerCall: clusterRules.memPerCall as Rule,
-  gpusPerCall: clusterRules.gpusPerCall as Rule,
-  timeLimitMs: [
-    (ms) => typeof ms === "number" && ms > 0 && ms <= optionLimits.timeLimitMaxMs,
-    `milliseconds above 0, up to ${optionLimits.timeLimitMaxMs}`,
-  ],
+const timeLimitCheck: Check = {
+  isValid: (ms) => typeof ms === "number" && ms > 0 && ms <= optionLimits.timeLimitMaxMs,
+  expected: `milliseconds above 0, up to ${optionLimits.timeLimitMaxMs}`,
 };
+
+const checkOfValues = (name: PerCallName): Check =>
+  name === "timeLimitMs" ? timeLimitCheck : (checkOf(name) as Check);
 
 /** @throws ArgumentError that names the first call without a valid value */
 export function splitPerCall(
@@ -91,7 +90,7 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
       const why = cause instanceof Error ? cause.message : inspect(cause);
       throw new ArgumentError(
         `the function given as ${name} threw for call ${index} (${why}): it gets the arguments of each ` +
-          `call, and must return ${rules[name][1]}`,
+          `call, and must return ${checkOfValues(name).expected}`,
         { cause },
       );
     }
@@ -100,13 +99,13 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
 }
 
 function checked(name: PerCallName, given: CallValues<unknown>): CallValues {
-  const [isRight, wanted] = rules[name];
+  const { isValid, expected } = checkOfValues(name);
   const values = given.values.map((value, index) => {
-    if (isRight(value)) return name === "memPerCall" ? parseBytes(value as string) : Number(value);
+    if (isValid(value)) return name === "memPerCall" ? parseBytes(value as string) : Number(value);
     const column = given.column === undefined ? "" : ` (column ${given.column})`;
     throw new ArgumentError(
       (spell) =>
-        `${spell(name)} is ${inspect(value)} for ${originOf(given, index)}${column}: give ${wanted}`,
+        `${spell(name)} is ${inspect(value)} for ${originOf(given, index)}${column}: give ${expected}`,
     );
   });
   return { ...given, values };

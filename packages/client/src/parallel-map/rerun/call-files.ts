@@ -32,12 +32,12 @@ export interface DeclaredPaths {
 }
 
 /** The seed of a run, and its folder. */
-interface OutlookInput {
+interface RunSeed {
   readonly seed: number;
   readonly outputDir: string | null;
 }
 
-export const callFacts = ({ seed, outputDir }: OutlookInput, taskId: number): CallFacts => ({
+export const callFacts = ({ seed, outputDir }: RunSeed, taskId: number): CallFacts => ({
   taskId,
   seed: seedOf(seed, taskId),
   seed31: seed31Of(seed, taskId),
@@ -48,7 +48,7 @@ export const callFacts = ({ seed, outputDir }: OutlookInput, taskId: number): Ca
 /** @returns the files of a call, by its position and number; throws ArgumentError for a wrong place */
 export function callFilesOf(
   { fn, inputs, options, cwd = process.cwd() }: MapDefinition,
-  run: OutlookInput,
+  run: RunSeed,
 ): (index: number, taskId: number) => DeclaredPaths {
   const spec = commandSpec(fn);
   const declared = readDeclared(options);

@@ -1,0 +1,95 @@
+// Implements the checks that the table of map options names.
+
+import { callLimits } from "@acme/calls";
+import { parseBytes } from "@acme/config";
+import { type ComputeOptionName, mapOptions, type OptionCheck } from "@acme/runtime/text";
+import { gracePeriods, isGracePeriod } from "../../command/command.js";
+import { optionLimits } from "./limits.js";
+
+export interface Check {
+  readonly isValid: (value: unknown) => boolean;
+  /** Describes a valid value. It completes the sentence "give …". */
+  readonly expected: string;
+}
+
+const isBoolean = (value: unknown): boolean => typeof value === "boolean";
+const isText = (value: unknown): boolean => typeof value === "string";
+const isName = (value: unknown): boolean => isText(value) && value !== "";
+const areNames = (value: unknown): boolean => [value].flat().every(isName);
+const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+
+/** A plain number means megabytes to sbatch but bytes here, so a small number is taken for a mistake. */
+function isMemory(value: unknown): boolean {
+  try {
+    return parseBytes(value as string) >= optionLimits.leastCallBytes;
+  } catch {
+    return false;
+  }
+}
+
+function isResume(value: unknown): boolean {
+  const { update = false, plan = false, redo = [] } = (value ?? {}) as Record<string, unknown>;
+  return (
+    isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
+  );
+}
+
+const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
+  boolean: { isValid: isBoolean, expected: "true or false" },
+  count: { isValid: isCount, expected: "a whole number of at least 0" },
+  gracePeriod: { isValid: isGracePeriod, expected: gracePeriods },
+  interpreter: {
+    isValid: (value) => value === true || isName(value),
+    expected: "an interpreter, or true",
+  },
+  lines: { isValid: areNames, expected: "a string or a list of strings" },
+  logfile: {
+    isValid: (value) => isText(value) || isBoolean(value),
+    expected: "a path, true or false",
+  },
+  memory: { isValid: isMemory, expected: 'a size with its unit, such as "4 GB"' },
+  name: { isValid: isName, expected: "a name" },
+  patterns: { isValid: areNames, expected: "a pattern or a list of patterns" },
+  positiveCount: {
+    isValid: (value) => isCount(value) && value !== 0,
+    expected: "a whole number of at least 1",
+  },
+  resume: {
+    isValid: isResume,
+    expected:
+      "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
+  },
+  seconds: {
+    isValid: (value) => Number.isFinite(value) && Number(value) >= 0,
+    expected: "seconds, 0 or more",
+  },
+  seed: {
+    isValid: (value) => isCount(value) && Number(value) < callLimits.seeds,
+    expected: "below 2^32, from 0 on",
+  },
+  stopClient: {
+    isValid: (value) => value === "auto" || isBoolean(value),
+    expected: '"auto", true or false',
+  },
+  text: { isValid: isText, expected: "a string" },
+  time: {
+    isValid: (value) => isName(value) || Number(value) > 0,
+    expected: 'a time such as "2:00:00"',
+  },
+};
+
+function oneOf(choices: readonly string[]): Check {
+  const quoted = choices.map((choice) => `"${choice}"`);
+  return {
+    isValid: (value) => choices.includes(value as string),
+    expected: `${quoted.slice(0, -1).join(", ")} or ${quoted.at(-1)}`,
+  };
+}
+
+/** Returns the check of an option, or undefined if the code that uses the option validates it. */
+export function checkOf(name: ComputeOptionName): Check | undefined {
+  const { check, choices = [], expected } = mapOptions[name];
+  if (check === undefined) return undefined;
+  const named = check === "choice" ? oneOf(choices) : checks[check];
+  return { isValid: named.isValid, expected: expected ?? named.expected };
+}
