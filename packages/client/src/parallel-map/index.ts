@@ -1,4 +1,4 @@
-// What users of maps get; handed on by the package's own index.
+// The public API of maps, re-exported by the package's index.
 
 export { getTaskContext, ScriptEditedError, type TaskContext } from "@acme/calls";
 export type { TypedArray } from "@acme/hdf5";

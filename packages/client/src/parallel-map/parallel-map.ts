@@ -1,5 +1,5 @@
-// A function and its calls, ready to be computed on a cluster as often as one likes.
-// Making one does nothing but read the arguments.
+// The `ParallelMap` class: a function and its inputs, which can be computed on a cluster any number of
+// times.
 
 import { checkOptions, expectKind, type PickledMap } from "@acme/protocol";
 import type { ResultShape, StackedResults } from "@acme/runs";
@@ -55,7 +55,7 @@ export interface ResumeRunOptions<E extends OnError = OnError>
 /** The run that a map was opened from. */
 type EarlierRun = Pick<RestoredMap, "options" | "cwd">;
 
-/** Stands for the arguments where something else than the constructor makes calls of them. */
+/** Passed to the constructor in place of arguments by the static factories, which build the inputs themselves. */
 class MadeInputs {
   readonly make: () => Inputs;
   readonly earlier: EarlierRun | undefined;
@@ -205,7 +205,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     return new Made(fn, new MadeInputs(make, earlier));
   }
 
-  /** @internal For who wants to send one to a task, or to return one. */
+  /** @internal Advice for the error that is thrown when a map is passed to a task or returned from one. */
   get [Symbol.for("acme.advice")]() {
     return {
       given: "make the map inside of the function: it runs on the same cluster",
@@ -259,7 +259,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<Computed<R, O, E>>;
   async compute(given: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {}): Promise<unknown> {
     const { debug = false, dryRun: triesOne = false, ...options } = optionsOf(given);
-    // Before anything else: the program may change its values as soon as it goes on.
+    // Snapshot the inputs before the first `await`, after which the caller may modify them.
     const definition = { ...this.#plan(options), isHere: debug };
     const run = new MapRun<unknown, Output>(definition);
     if (triesOne && !options.resume?.plan) {
@@ -267,7 +267,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       await askToGoOn(options.interactive ?? true);
     }
     const results: unknown[] = [];
-    // Paths of calls that failed are null, as JSON and other languages know it.
+    // Failed calls have null as their path, since JSON and other languages have no undefined.
     const nothing = options.output === "memory" ? undefined : null;
     const place = (index: number, result: unknown) => {
       while (results.length < index) results.push(nothing);
@@ -342,7 +342,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       );
     }
     const definition = this.#plan(options, { inAllocation: false });
-    // Making one checks the options and the calls of a program.
+    // The constructor validates the options and, for a command, its calls.
     new MapRun(definition);
     const run = await detachRun(
       definition,
@@ -388,7 +388,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlier?.cwd, options: { python } };
   }
 
-  /** Takes the values of this moment. */
+  /** Builds the map's definition from a snapshot of its current inputs and options. */
   #plan(given: WithPerCall<ComputeMapOptions>, place?: ResumePlace) {
     const fn = this.#fn;
     const taken = takeInputs(fn, this.#inputs);
@@ -403,7 +403,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const { options, requests } = split;
     const inputs = { ...taken, requests };
     const { client, signal, onProgress, ...data } = options;
-    // Each size of job may ask for it.
+    // Cached, since each job size may request the estimate.
     let estimate: Promise<MapEstimate> | undefined;
     return {
       fn,

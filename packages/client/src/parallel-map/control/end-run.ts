@@ -1,5 +1,5 @@
-// Ends a detached run, whatever the outcome and whoever notices it first: its coordinator, the process
-// that watches it, or a user who cancels it or waits for it.
+// Ends a detached run: cancels its jobs, records the outcome and runs the user's follow-up command. This is
+// done by the coordinator, by the supervisor, or by a process that cancels the run or waits for it.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -47,26 +47,34 @@ import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "../st
 import { type FoundSubmission, submissionIn } from "../status/submission.js";
 import type { FolderHandle } from "./folder-handle.js";
 
-/** What the process has that ends a run. */
+/** Describes the process that is ending a run. */
 interface Ender {
-  /** The job in which it runs, which ends by itself. */
+  /** The job that this process runs in. That job is not cancelled, since it exits by itself. */
   readonly job?: string | undefined;
-  /** Lets go of the run folder, if it is the owner. */
+  /** Releases the run folder. Set if this process is the owner. */
   readonly release?: () => Promise<void>;
   readonly handle?: FolderHandle;
 }
 
-/** The end that a run is due for: it was moved or cancelled, or its coordinator had begun to end it. */
+/**
+ * Returns the outcome to record if the run was moved or cancelled, or if a coordinator had already begun to
+ * end it. Returns undefined if the run should continue.
+ */
 export function dueEnd(run: Submission): RunEnd | undefined {
   if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
   return read(run, "-state")?.ending ?? (read(run, "-cancel") ? { state: "cancelled" } : undefined);
 }
 
-/** @param given - from `submissionIn` or the private folder, never straight from a run folder */
+/**
+ * Cancels the jobs of a run, records its outcome and removes its private files.
+ *
+ * @param given - must come from `submissionIn` or the private folder, never directly from a run folder
+ */
 export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}): Promise<void> {
   const { job, release, handle } = ender;
   const cancelled = jobsOf(given)?.cancel(({ name }) => name !== job);
-  // Where nodes cannot cancel, the other jobs end by themselves, and the background process sees to the rest.
+  // Some sites do not let compute nodes cancel jobs. Running jobs then exit by themselves, and the
+  // supervisor cancels the rest.
   await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
   await release?.().catch(() => {});
   const run = isInItsFolder(given) ? given : handle?.moved();
@@ -83,7 +91,8 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
       await freeReserve(place);
       await write(place, "-end", end).catch(async (error: unknown) => {
         if (!report || systemCodeOf(error) !== "disk-full") throw error;
-        // The report has taken the last room. It can be made again, but the end cannot be recorded later.
+        // The report used the last free space. Delete it: unlike the outcome, it can be written again
+        // later.
         await cleanUp(report);
         await write(place, "-end", end);
       });
@@ -102,7 +111,9 @@ const isInItsFolder = (run: Submission): boolean =>
   ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
 
 /**
- * @param found - the run where its folder is now; undefined if that is gone
+ * Updates the container, writes the report and runs the user's follow-up command.
+ *
+ * @param found - the run at the current location of its folder, or undefined if the folder is gone
  * @returns the path of the report, if one was written
  */
 async function conclude(
@@ -117,14 +128,14 @@ async function conclude(
     await findRun(found.folder, found)
       .then(refreshContainer)
       .catch(() => {});
-    // Before the command, which may mail it.
+    // Write the report first, since the follow-up command may mail it.
     try {
       report = await writeReportOf(await findRun(found.folder, found), { end });
     } catch (error) {
       warn(given, error as Error);
     }
   }
-  // Version 0.2.0 has noted the start of the command in the run folder.
+  // Version 0.2.0 recorded the start of the command in the run folder, as `-then`.
   if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return report;
   const isFirst = await claimThenCommand(given);
   if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
@@ -137,7 +148,8 @@ async function claimThenCommand({ kept }: Submission): Promise<boolean> {
     return await writeJson(join(kept.folder, "then.json"), true, false);
   } catch (error) {
     if (isGone((error as Error).cause)) return false;
-    // The command reports a full quota too, and a rename needs no room.
+    // The command must also run when the disk quota is full, so claim it with a rename, which needs no
+    // space.
     if (systemCodeOf(error) !== "disk-full") throw error;
     const request = requestPath(kept.folder);
     return (await rename(request, `${request}.ended`).then(() => true, unlessGone)) ?? false;
@@ -219,12 +231,12 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
     return describeRun(dir, which);
   }
   refuseLinks(paths);
-  // First, so that nothing more is submitted, and a job that starts now obeys it.
+  // Record the cancellation first, so that no more jobs are submitted and a job that starts now sees it.
   await write(run, "-cancel", true);
   const jobs = jobsOf(run);
   await jobs?.list();
   const isRunning = (await statusOf(run)).state === "running";
-  // A coordinator that runs ends the run itself, with all results in the container.
+  // Give a running coordinator time to end the run itself, so that all results reach the container.
   const untilMs = performance.now() + (isRunning ? detachLimits.cancelMs : 0);
   while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.lookMs);
   await jobs?.cancel(() => true);
@@ -253,7 +265,7 @@ export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<
 
 export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
 
-/** Ends a run that has died unnoticed. */
+/** Polls until the run has ended. If the run has died without recording an outcome, records it. */
 async function watchUntilEnd(run: FoundSubmission): Promise<void> {
   const { lookMs, queueMs } = detachLimits;
   const startMs = performance.now();
@@ -265,6 +277,6 @@ async function watchUntilEnd(run: FoundSubmission): Promise<void> {
     const status = await statusOf(run);
     if (hasEnded(status) && !read(run, "-end")) return endRun(run, endOf(status));
   }
-  // Whoever recorded the end may have been killed right afterwards.
+  // The process that recorded the outcome may have been killed before it could clean up.
   if (read(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
 }

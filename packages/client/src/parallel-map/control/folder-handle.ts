@@ -1,12 +1,12 @@
-// Finds the records of a detached run again after its folder was renamed, by a descriptor that was opened before.
-// Needs Linux; elsewhere a renamed folder is as good as deleted.
+// Finds the records of a detached run after its folder was renamed, using a file descriptor opened earlier.
+// This needs Linux; on other systems a renamed folder is treated as deleted.
 import { openSync, readlinkSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { read, type Submission } from "../status/records.js";
 
 export class FolderHandle {
   readonly #run: Submission;
-  /** Leads to the records wherever they are. */
+  /** A path in `/proc` that resolves to the records folder even after a rename. */
   readonly #link: string | undefined;
 
   constructor(run: Submission) {
@@ -18,7 +18,10 @@ export class FolderHandle {
     }
   }
 
-  /** @returns the run at its new place; undefined if that is not known, as after a rename on another NFS client */
+  /**
+   * Returns the run with its new paths, or undefined if they are unknown, as after a rename on another NFS
+   * client.
+   */
   moved(): Submission | undefined {
     const run = this.#run;
     try {
@@ -30,7 +33,7 @@ export class FolderHandle {
     }
   }
 
-  /** Where its end can be recorded even so. */
+  /** A location at which the outcome can be recorded even if the folder's new path is unknown. */
   get place(): Pick<Submission, "records"> | undefined {
     return this.#link === undefined ? undefined : { records: this.#link };
   }

@@ -1,5 +1,5 @@
-// What happens to detached runs when a map opens its folder: the folder's own run must be over, and
-// runs that died unnoticed lose their stored environment. No call is made here.
+// Deals with earlier detached runs when a map opens its folder. Checks that the run in that folder has
+// ended, and removes the stored environments of runs that died without cleaning up.
 
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -19,7 +19,8 @@ import { privateFolders, submissionIn } from "../status/submission.js";
 import { endOf, endRun, removePrivateFiles } from "./end-run.js";
 
 /**
- * Nobody owns the folder between two coordinators, and yet it is in use.
+ * Checks that no detached run is using the folder, and cleans up after runs that have ended. Checking for
+ * an owner is not enough, since a detached run has none between two coordinators.
  *
  * @throws RunDetachedError, OtherUsersRunError
  */
@@ -32,7 +33,7 @@ export async function takeOverDetached(paths: RunPaths): Promise<void> {
       throw new OtherUsersRunError(run.folder, run.otherOwner, advice);
     }
     if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
-    // Workers of a run that died may still make calls, with the code of that time.
+    // Cancel the jobs of a dead run, since its workers may still be running calls with the old code.
     if (read(run, "-end") === undefined) await endRun(run, endOf(status));
     else if (run.otherOwner === undefined) await removePrivateFiles(run);
     await releaseDead(run.records, read(run, "-state") ?? {});
@@ -40,7 +41,7 @@ export async function takeOverDetached(paths: RunPaths): Promise<void> {
   const id = read(paths, "")?.id;
   if (existsNow(pathOf(paths, ""))) await forgetDetached(paths);
   for (const name of await namesIn(privateFolders()).catch(() => [])) {
-    // What is wrong with another run must not stop this one.
+    // A problem with another run must not stop this run.
     await endIfAbandoned(join(privateFolders(), name), id).catch(() => {});
   }
 }
@@ -48,7 +49,7 @@ export async function takeOverDetached(paths: RunPaths): Promise<void> {
 /**
  * Ends a dead run that no command can reach any more, because its folder was moved, deleted or reused.
  *
- * @param idHere - of the run that was recorded in the folder being opened
+ * @param idHere - the id of the run that was recorded in the folder being opened
  */
 async function endIfAbandoned(folder: string, idHere: string | undefined): Promise<void> {
   const request = readJson<Request>(requestPath(folder));
@@ -59,9 +60,9 @@ async function endIfAbandoned(folder: string, idHere: string | undefined): Promi
     if (read(run, "-end") !== undefined) await removePrivateFiles(run);
     return;
   }
-  // Its supervisor will notice by itself.
+  // The run's supervisor is alive and will end the run itself.
   if (await isOwned(folder)) return;
-  // Records at its former place are those of another run.
+  // Ignore the records at the run's former path, which may now belong to another run.
   const status = await statusOf({ ...run, records: folder });
   if (hasEnded(status)) await endRun(run, endOf(status));
 }

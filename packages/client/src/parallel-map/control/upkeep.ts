@@ -1,5 +1,5 @@
-// The public functions that put the container of a run in order. Between two coordinators nobody owns the
-// folder of a detached run, so they first ask whether one is under way. Computes nothing.
+// The public functions that update, consolidate and tidy the container of a run. They first check for a
+// detached run in progress, since its folder has no owner between two coordinators.
 import {
   consolidateRun,
   dropObjects,
@@ -17,18 +17,22 @@ import { storedObjectFiles } from "../rerun/stored-code.js";
 import { hasEnded, statusOf } from "../status/status.js";
 import { submissionIn } from "../status/submission.js";
 
-/** Undefined unless the run is detached and has not ended. */
+/** Returns the state of a detached run that is in progress, or undefined for any other run. */
 async function liveState({ paths }: StoredRun): Promise<string | undefined> {
   const submission = submissionIn(paths);
   const status = submission && (await statusOf(submission));
   return status && !hasEnded(status) ? status.state : undefined;
 }
 
-/** @throws NoRunError, RunDetachedError */
+/**
+ * Finds a run, and rejects it if it is detached and waiting for a coordinator.
+ *
+ * @throws NoRunError, RunDetachedError
+ */
 async function idleRun(target: RunTarget, which: WhichRun): Promise<StoredRun> {
   const storedRun = await findRun(folderOf(target), which);
   const state = await liveState(storedRun);
-  // While a coordinator runs, the error names its process.
+  // If a coordinator owns the folder, the caller fails later with an error that names that process.
   if (state === undefined || (await isOwned(storedRun.paths.records))) return storedRun;
   throw new RunDetachedError(storedRun.paths.folder, state);
 }
@@ -90,7 +94,7 @@ export async function tidy(
 ): Promise<{ readonly container: string; readonly removed: number }> {
   const storedRun = await idleRun(target, which);
   const removed = await tidyRun(storedRun);
-  // Those of a map that was refused.
+  // Remove unused object files, which a rejected map may have left behind.
   const needed = await storedObjectFiles(storedRun);
   const objects = needed === undefined ? 0 : await dropObjects(storedRun.paths, needed);
   return { container: storedRun.paths.container, removed: removed + objects };

@@ -1,51 +1,75 @@
 // Limits for the core of a map.
 
-/** Of the core of a map: how many calls are in flight, and how they are batched. */
+/** Limits on the number of calls in flight, and on how they are batched into tasks. */
 export const mapCoreLimits = Object.freeze({
-  /** Calls on their way at a time, at least and per slot, unless the user says so. */
+  /** The default limit on calls in flight is the larger of `inFlight` and `inFlightPerSlot` times the slots. */
   inFlight: 10_000,
   inFlightPerSlot: 8,
-  /** Nor are more read while their values take this much, or sent while the copies in tasks do, … */
+  /**
+   * Reading inputs pauses when open calls hold this many bytes. Sending pauses when the copies in tasks
+   * reach this size.
+   */
   inFlightBytes: 256 * 2 ** 20,
-  /** … once each slot has this many. */
+  /** `inFlightBytes` applies only once there are this many calls or tasks per slot. */
   largePerSlot: 2,
-  /** The source is asked again when that share of what is allowed is free. */
+  /** More inputs are read when this fraction of the in-flight limit is free. */
   refillShare: 0.25,
-  /** Calls that are sent before any has ended, each alone, to learn how long they take … */
+  /**
+   * The minimum number of calls in the pilot, the initial phase that sends calls singly to measure their
+   * duration.
+   */
   pilotCalls: 8,
   /**
-   * … and how long the others wait for that. A cluster that is up has work for all its slots
-   * meanwhile; workers that come later find more after this time at the latest.
+   * The longest that the pilot holds back the other calls. The pilot keeps all existing slots busy; workers
+   * that join later get more work after this time at the latest.
    */
   pilotMs: 2_000,
-  /** Calls that are sent after that while none has ended, unless the cluster has slots for more. */
+  /**
+   * The limit on tasks in flight if the pilot times out before any call has finished. It is raised for
+   * large clusters.
+   */
   unmeasuredTasks: 1_000,
-  /** Ends after which the pilot is over, at least and per slot: the first of each slot is slow. */
+  /**
+   * The pilot ends when this many calls have finished, in total and per slot. The first call of each slot
+   * is slow.
+   */
   pilotEnds: 6,
   pilotEndsPerSlot: 1.5,
-  /** Tasks of small calls on their way, per slot and at least; the next are made by what these tell. */
+  /**
+   * The number of tasks of short calls in flight, per slot and as a minimum. Their timings determine the
+   * size of later tasks.
+   */
   tasksPerSlot: 4,
   tasksAtLeast: 8,
-  /** A task of several calls is to take about this long; calls of half of it go alone. */
+  /** The target duration of a task. Calls that take more than half of this are not batched. */
   taskMs: 100,
-  /** Once its calls have taken this long they are not as small as it seemed: it hands the rest back. */
+  /** A task that has run this long returns its remaining calls, since they are slower than estimated. */
   handBackMs: 500,
-  /** The same once their results take this share of its slot's memory, where they are copied several times. */
+  /**
+   * A task also returns its remaining calls once its results take this fraction of the slot's memory, since
+   * results are copied several times.
+   */
   handBackShare: 1 / 50,
-  /** No task is smaller than this share of what a slot has had, so that a map does not end in tiny tasks. */
+  /**
+   * The minimum task size as a fraction of the calls sent per slot so far, so that a map does not end with
+   * tiny tasks.
+   */
   minBatchShare: 1 / 32,
-  /** Nor is one shorter than this, since each task costs messages, … */
+  /** The minimum expected duration of a task, since each task costs messages. */
   minBatchMs: 10,
-  /** … unless it would then be more than this share of all calls of a slot. */
+  /**
+   * Upper limits on a task. `minBatchMs` cannot raise it above the fraction `minBatchShareMax` of a slot's
+   * calls, and it has at most `taskCalls` calls and about `taskBytes` of arguments.
+   */
   minBatchShareMax: 1 / 8,
   taskCalls: 1_000,
   taskBytes: 4 * 2 ** 20,
-  /** How often a call is sent again because its scheduler was started anew or its job was signalled. */
+  /** How many times a call is resent after a scheduler restart or a signal to its job. */
   forgottenTimes: 5,
-  /** How often the scheduler is told what remains; it forgets that after five times as long. */
+  /** The interval for reporting the remaining work to the scheduler. A report expires after five intervals. */
   remainingMs: 1_000,
-  /** Durations that are remembered. */
+  /** The number of recent call durations that are kept. */
   durations: 31,
-  /** Slots of a cluster that has not told. */
+  /** The number of slots to assume until the cluster has reported it. */
   slots: 4,
 });

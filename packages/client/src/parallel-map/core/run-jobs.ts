@@ -1,10 +1,12 @@
-// Whether a detached run can still count on its jobs.
-// Pure: asks no batch system.
+// Decides from the states of its batch jobs whether a detached run can continue.
 import type { RunJob } from "../../kept-cluster.js";
 
 export const isAlive = ({ state, isHopeless }: RunJob): boolean => state !== "ended" && !isHopeless;
 
-/** @returns why no job must be submitted again: the last ones can never run, or the user has cancelled them */
+/**
+ * Returns the reason to stop submitting jobs: the last jobs can never run, or the user has cancelled them.
+ * Returns undefined if the run can continue.
+ */
 export function causeOfDeath(jobs: readonly RunJob[]): string | undefined {
   if (jobs.some(isAlive)) return undefined;
   const hopeless = jobs.find(({ state, isHopeless }) => state !== "ended" && isHopeless);

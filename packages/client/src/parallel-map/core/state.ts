@@ -1,12 +1,12 @@
-// The state of one map while it runs, all that can change it, and all that a step may want done.
-// Plain data: nothing is kept of a call that has ended, and what a payload is, nobody here knows.
+// The state, events and outbox of the map core. Calls are dropped from the state when they finish, and
+// payloads are passed through without being inspected.
 import type { Death } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
 
-/** Number of one task; a task makes one call or several. */
+/** Identifies a task, which is a batch of one or more calls. */
 export type TaskId = number;
 
-/** How one call ended where it ran. */
+/** The result or failure of one attempt, as reported by the worker. */
 export type CallEnd =
   | {
       readonly index: number;
@@ -21,7 +21,7 @@ export type CallEnd =
       readonly fault: Fault;
     };
 
-/** What the job of a call asks for after the call was killed; what is missing is as for the other calls. */
+/** The resources to request for a call that was killed at a job limit. Omitted fields keep their usual values. */
 export interface JobSize {
   readonly memoryBytes?: number;
   readonly walltimeS?: number;
@@ -29,13 +29,13 @@ export interface JobSize {
 
 /** Why a call, or a task as a whole, gave no result. */
 export interface Fault {
-  /** Of the error; null if it has none. */
+  /** The error's code, or null if it has none. */
   readonly code: string | null;
-  /** How the process ended that ran it; null: it did not. */
+  /** How the process that ran the call died, or null if it survived. */
   readonly death: Death | null;
-  /** Of the worker where that was, and of the largest that there is; null: not asked for. */
+  /** The memory of the call's worker and of the cluster's largest worker. Null if this was not queried. */
   readonly memory: { readonly workerBytes: number; readonly largestBytes: number } | null;
-  /** It was killed at a limit, and may run again in such a job. */
+  /** Set if the call was killed at a job limit and may be retried in a job of this size. */
   readonly larger?: JobSize | undefined;
   readonly payload: unknown;
 }
@@ -43,21 +43,21 @@ export interface Fault {
 /** A large argument, or a large part of one. Calls that get the same value have the same object. */
 export interface LargeValue {
   readonly bytes: number;
-  /** Those of them in buffers, which tasks can share; the rest is written anew for each task. */
+  /** The part of `bytes` that is in buffers, which tasks can share. The rest is serialized again for each task. */
   readonly bufferBytes: number;
 }
 
-/** Of a call with large values of its own. */
+/** The large values among the arguments of one call. */
 export interface CallSize {
   readonly values: readonly LargeValue[];
-  /** Of those that no earlier call had. */
+  /** The total size of the values that no earlier call used. */
   readonly newBytes: number;
 }
 
 /** A task that was sent. */
 export interface OpenTask {
   readonly indexes: readonly number[];
-  /** Of the large values that were written for it. */
+  /** The size of the large values that were serialized for this task. */
   readonly copiedBytes: number;
 }
 
@@ -69,58 +69,61 @@ export interface KnownEnd {
 }
 
 export type MapEvent =
-  /** The source gave these calls, as many as were pulled or fewer. */
+  /** The input source has delivered these calls, which may be fewer than were requested. */
   | {
       type: "arrived";
       indexes: readonly number[];
       pulled: number;
       sizes?: readonly (readonly [index: number, CallSize])[];
-      /** Those of them that an earlier coordinator has sent to larger jobs, after so many attempts. */
+      /** Further calls that an earlier coordinator moved to larger jobs, with their attempt counts. */
       grown?: readonly { index: number; attempts: number; size: JobSize }[];
     }
-  /** Among them are some that have ended in an earlier run. */
+  /** Some of the requested calls already finished in an earlier session. */
   | { type: "known"; ends: readonly KnownEnd[]; pulled: number }
-  /** The source has no more. */
+  /** The input source is exhausted. */
   | { type: "source-ended" }
-  /** Slots of the cluster, as far as is known. */
+  /** The latest known number of slots in the cluster. */
   | { type: "slots"; count: number }
-  /** How large the arguments of a call are, by those that were packed last. */
+  /** The argument size per call, measured on the most recently serialized calls. */
   | { type: "packed"; bytesPerCall: number }
-  /** A task came back; it says how its calls ended, or the first of them if it hands the rest back. */
+  /** A task has returned. If it stopped early, `ends` covers only its first calls. */
   | { type: "task-ended"; taskId: TaskId; ends: readonly CallEnd[] }
-  /** A task gave nothing at all: its worker died of it, its value is lost. */
+  /** A task has failed as a whole, for example because its worker died or its result was lost. */
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
-  /** The scheduler was started anew and does not know the task: no fault of its calls. */
+  /** The scheduler was restarted and no longer knows the task. This does not count as a failed attempt. */
   | { type: "task-forgotten"; taskId: TaskId; fault: Fault }
-  /** A call that has been started again since was killed at a limit; if it began a batch, that is split. */
+  /**
+   * A call was killed at a job limit and has since been restarted. If it is the first of a batch, the batch
+   * is split.
+   */
   | { type: "killed"; index: number; size: JobSize | undefined; fault: Fault }
-  /** The user took that many outcomes. */
+  /** The user has consumed `count` outcomes. */
   | { type: "taken"; count: number }
-  /** Nobody wants the rest. */
+  /** The remaining calls are no longer needed. */
   | { type: "cancel" };
 
-/** Calls that one task is to make, one after the other. */
+/** The calls that one task runs in sequence. */
 export interface CallBatch {
   readonly taskId: TaskId;
   readonly indexes: readonly number[];
-  /** Which attempt this is, counted from 1. Calls that are tried again go alone. */
+  /** The attempt number, starting at 1. Retried calls are not batched. */
   readonly attempt: number;
-  /** Only for workers with that much memory; null: as the user said. */
+  /** The memory that a worker must have to run the task, or null to use the user's setting. */
   readonly memoryBytes: number | null;
-  /** Only for larger jobs than the others. */
+  /** Set if the task needs a larger job than usual. */
   readonly size?: JobSize;
 }
 
-/** The last word on a call; `payload` is that of its result, or of its last fault. */
+/** The final outcome of a call. `payload` comes from its result or from its last fault. */
 export interface Outcome {
   readonly index: number;
   readonly status: "done" | "failed";
-  /** Attempts of this run; 0: the result is that of an earlier one. */
+  /** The number of attempts in this session, or 0 if the outcome is from an earlier session. */
   readonly attempts: number;
   readonly payload: unknown;
 }
 
-/** A call failed and is tried again. */
+/** Reports that a call failed and will be retried. */
 export interface Retry {
   readonly index: number;
   /** The attempt that failed, counted from 1. */
@@ -130,77 +133,80 @@ export interface Retry {
   readonly larger?: JobSize;
 }
 
-/** `complete`: every call has ended. `failed`: ended by a failure. */
+/** How a map ended: `complete` if every call has an outcome, `failed` if a failure stopped it early. */
 export type MapEnd = "complete" | "failed" | "cancelled";
 
-/** What is left of a map, sent or not, for a cluster that grows with its work. */
+/** The remaining work of a map, including unsent calls, which an adaptive cluster uses for scaling. */
 export interface RemainingTasks {
-  /** Counted in tasks of the size of those under way; 0: nothing is held back. */
+  /** The estimated number of tasks at the current batch size, or 0 if all calls have been sent. */
   readonly tasks: number;
-  /** How many the map could keep busy. */
+  /** The number of slots that the map could keep busy. */
   readonly slots: number;
 }
 
 export const noneHeldBack: RemainingTasks = Object.freeze({ tasks: 0, slots: 0 });
 
-/** What a step wants done, in this order. */
+/** The actions that the shell must carry out after a step, in the order of the fields. */
 export class MapOutbox {
   cancel: TaskId[] = [];
   send: CallBatch[] = [];
   remaining: RemainingTasks | null = null;
   retries: Retry[] = [];
   outcomes: Outcome[] = [];
-  /** Calls to be taken from the source and told with `arrived`. */
+  /** The number of calls to read from the input source and report with `arrived`. */
   pull = 0;
-  /** Told once; nothing follows it. */
+  /** Set once, in the step that ends the map. */
   end: MapEnd | null = null;
-  /** Call `step` again no later than this; null: never. */
+  /** The time by which `step` must be called again, or null if no timer is needed. */
   wakeAtMs: number | null = null;
 }
 
 export interface MapRules {
   readonly onError: "throw" | "continue" | "fail-fast";
-  /** Calls on their way at a time, results that nobody took yet included; null: by the cluster and their size. */
+  /**
+   * The limit on calls in flight, including unconsumed results. If null, it depends on the cluster and the
+   * argument sizes.
+   */
   readonly maxInFlight: number | null;
-  /** Tasks at a time at most, each of which makes its calls one after the other; null: by the cluster. */
+  /** The limit on concurrent tasks, each of which runs its calls in sequence. If null, it depends on the cluster. */
   readonly parallelism: number | null;
   readonly retries: RetryRules;
-  /** One call per task, however small they are. */
+  /** If true, even short calls are not batched. */
   readonly alone?: boolean;
-  /** Memory that tasks ask of a worker at first; null: none. */
+  /** The worker memory that a first attempt requires, or null if there is no requirement. */
   readonly memoryBytes: number | null;
 }
 
 export interface RetryRules {
-  /** Attempts after the first. */
+  /** The maximum number of attempts after the first. */
   readonly max: number;
   readonly backoffMs: number;
   readonly backoffMaxMs: number;
   readonly backoffFactor: number;
-  /** How much more memory an attempt gets than the one that died for want of it. */
+  /** The factor by which the memory request grows after an attempt has run out of memory. */
   readonly memoryFactor: number;
 }
 
-/** The function gives the same again, and it is wrong again. */
+/** Errors that are not retried, because the function would return the same invalid result. */
 const finalCodes: ReadonlySet<string> = new Set(["RESULT_SHAPE", "RESULT_VALUE"]);
 
-/** Whether another attempt can end in another way. */
+/** Whether a retry could succeed after an error with this code. */
 export const mayEndOtherwise = (code: string | null): boolean =>
   code === null || !finalCodes.has(code);
 
 /**
- * Whether memory may have been what was missing: where a nanny or an executor says so, but also
- * where the system ends processes, or a batch system a whole worker, without a word.
+ * Whether the process may have run out of memory. A nanny or executor reports this explicitly, but the
+ * operating system and the batch system may kill a process without giving a reason.
  */
 export const mayLackMemory = (death: Death | null): boolean =>
   death === "memory" || death === "killed" || death === "gone";
 
-/** How long the next attempt has to wait after the one of this number, counted from 1. */
+/** Returns the delay before retrying the given failed attempt. Attempts are numbered from 1. */
 export function backoffAfter(attempt: number, rules: RetryRules): number {
   return Math.min(rules.backoffMaxMs, rules.backoffMs * rules.backoffFactor ** (attempt - 1));
 }
 
-/** Entries that are gone are cut off when there are this many, and more than those left. */
+/** A queue is compacted when its consumed entries outnumber both this value and its remaining entries. */
 const slack = 1_024;
 
 export class Queue<T> {
@@ -215,12 +221,12 @@ export class Queue<T> {
     for (const item of items) this.#items.push(item);
   }
 
-  /** The one that so many are ahead of. */
+  /** Returns the item at the given offset from the front. */
   at(place: number): T | undefined {
     return this.#items[this.#head + place];
   }
 
-  /** The first `count`, or as many as there are. */
+  /** Removes and returns up to `count` items from the front. */
   take(count: number): T[] {
     const taken = this.#items.slice(this.#head, this.#head + count);
     this.#head += taken.length;
@@ -237,15 +243,18 @@ export class Queue<T> {
   }
 }
 
-/** What is remembered of a call that did not end at its first attempt. */
+/** The retry state of a call that needs more than one attempt. */
 export interface Tried {
   /** Attempts that failed. */
   attempts: number;
-  /** Memory to ask for; null: as the rules say. */
+  /** The memory to request, or null to use `MapRules.memoryBytes`. */
   memoryBytes: number | null;
-  /** Attempts of which nobody knows how they ended. */
+  /** Attempts whose outcome is unknown because their task was lost. */
   forgotten: number;
-  /** Of its job, and the failed attempts that led to a larger one, which do not count as retries. */
+  /**
+   * The job size that the call needs. `grown` counts the attempts that led to a larger job, which do not
+   * use up retries.
+   */
   size?: JobSize;
   grown: number;
 }
@@ -254,30 +263,30 @@ export const newTried = (): Tried => ({ attempts: 0, memoryBytes: null, forgotte
 
 export class MapState {
   readonly rules: MapRules;
-  /** Calls that are to be made; Infinity: as many as come. */
+  /** The number of calls to run, or Infinity if it is unknown. */
   readonly total: number;
-  /** Those of them that have come. */
+  /** The number of those calls that the input source has delivered. */
   arrived = 0;
   sourceEnded = false;
-  /** Calls asked of the source that have not come yet. */
+  /** The number of calls requested from the source but not yet delivered. */
   pulled = 0;
   /** Calls that can be sent, in order. */
   readonly waiting = new Queue<number>();
-  /** Calls that are sent before those, each alone. */
+  /** Calls that each need their own task. They are sent before the calls in `waiting`. */
   readonly alone = new Queue<number>();
-  /** Calls that tasks did not get to. They too go before those that wait, spread over all slots. */
+  /** Calls that tasks returned without starting them. They are spread over all slots, ahead of `waiting`. */
   readonly handedBack = new Queue<number>();
-  /** Calls between two attempts, soonest first. */
+  /** Calls that are waiting for a retry, soonest first. */
   delayed: { readonly index: number; readonly atMs: number }[] = [];
   readonly tried = new Map<number, Tried>();
-  /** Of the open calls that are large, and the sum of their `newBytes`. */
+  /** The sizes of open calls with large arguments. `heldBytes` is the sum of their `newBytes`. */
   readonly sizes = new Map<number, CallSize>();
   heldBytes = 0;
   readonly tasks = new Map<TaskId, OpenTask>();
-  /** Of all `tasks`. */
+  /** The sum of `copiedBytes` over `tasks`. */
   copiedBytes = 0;
   lastTaskId: TaskId = 0;
-  /** Calls in `tasks`. */
+  /** The number of calls in `tasks`. */
   sent = 0;
   /** Outcomes that the user has not taken yet. */
   untaken = 0;
@@ -285,11 +294,11 @@ export class MapState {
   bytesPerCall = 0;
   /** The last few durations, in no order. */
   readonly durations: number[] = [];
-  /** Calls that were made, each attempt by itself. */
+  /** The number of attempts that workers have reported as finished. */
   ends = 0;
-  /** When the pilot is given up; null: it has not begun. */
+  /** When the pilot phase times out, or null if it has not started. */
   pilotUntilMs: number | null = null;
-  /** When to tell next what remains; null: nothing is held back. */
+  /** When to next report the remaining work to the scheduler, or null if no report is scheduled. */
   tellAtMs: number | null = null;
   end: MapEnd | null = null;
 
@@ -299,7 +308,7 @@ export class MapState {
   }
 }
 
-/** Calls that have come and not ended. */
+/** Counts the calls that have been read from the source and have no outcome yet. */
 export const openCalls = ({ waiting, alone, handedBack, delayed, sent }: MapState): number =>
   waiting.length + alone.length + handedBack.length + delayed.length + sent;
 
@@ -309,7 +318,7 @@ export interface Turn {
   readonly out: MapOutbox;
 }
 
-/** @throws Error that names the first contradiction */
+/** Checks the invariants of the state, and throws an error that describes the first violation. */
 export function validate(state: MapState): void {
   const sent = [...state.tasks.values()].flatMap(({ indexes }) => indexes);
   const copiedBytes = [...state.tasks.values()].reduce((sum, task) => sum + task.copiedBytes, 0);

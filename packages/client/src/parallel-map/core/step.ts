@@ -1,5 +1,14 @@
-// Decides what a map does next: which calls go, how many in a task, what follows when tasks end. It
-// must not know functions, values, files or clusters.
+// The map core: decides which calls to send, how to batch them into tasks, and when to retry them.
+//
+// Invariants:
+// - An unfinished call is in exactly one of `waiting`, `alone`, `handedBack`, `delayed` and `tasks`.
+// - A call gets exactly one outcome, unless the map stops early. A failed call is retried in its own task.
+// - Inputs are read only while unfinished calls and unconsumed outcomes are below the in-flight limit.
+// - Once the map has ended, no call is open and all events are ignored.
+//
+// Example: 10,000 calls of 1 ms run on 4 slots. A pilot phase sends 8 calls singly to measure their
+// duration. Once 6 have finished, the core keeps 16 tasks in flight, each with 100 calls (100 ms). If such
+// a task fails as a whole, its 100 calls are resent singly to find the faulty call.
 import { assertNever } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
 import {
@@ -27,11 +36,10 @@ import {
 } from "./state.js";
 
 /**
- * Applies events to the state and says in `out` what to do about it. Synchronous; the same state,
- * events and time give the same outbox.
+ * Applies events to the state and writes the resulting actions to `out`. Synchronous and deterministic.
  *
- * @param nowMs - any clock that does not run backwards
- * @param out - a fresh one
+ * @param nowMs - the time on any monotonic clock
+ * @param out - an empty outbox
  */
 export function step(
   state: MapState,
@@ -111,7 +119,7 @@ function known({ state, out }: Turn, ends: readonly KnownEnd[], pulled: number):
   }
 }
 
-/** A task came back and tells of the calls that it made. */
+/** Handles the results of a task, and requeues the calls that it did not start. */
 function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
@@ -124,7 +132,7 @@ function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
   }
 }
 
-/** A task gave nothing at all. Which of several calls it was, only trying them alone can tell. */
+/** Handles a task that failed as a whole. A batch is resent as single calls to find the faulty call. */
 function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
@@ -132,7 +140,10 @@ function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
   else for (const index of indexes) failed(turn, index, fault);
 }
 
-/** The calls go again, as if for the first time; but some may end every scheduler, or outlast every job. */
+/**
+ * Resends the calls of a lost task without using up retries. This is limited, since a call may crash every
+ * scheduler or outlast every job.
+ */
 function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   const { state } = turn;
   const indexes = state.tasks.get(taskId)?.indexes ?? [];
@@ -148,7 +159,10 @@ function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   }
 }
 
-/** It would be killed again where it runs now, unless that is a larger job already. */
+/**
+ * Cancels and fails the task of a killed call, which would be killed again in a job of the same size. Does
+ * nothing if the call has already moved to a larger job.
+ */
 function killed(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
   const { state, out } = turn;
   const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
@@ -209,7 +223,7 @@ function failed(turn: Turn, index: number, fault: Fault): void {
   if (onError === "fail-fast") stop(turn, "failed");
 }
 
-/** To ask for more than any worker has would be to wait for ever. */
+/** Raises a call's memory request, but not above the largest worker, or the call would wait forever. */
 function raiseMemory({ rules }: MapState, tried: Tried, { death, memory }: Fault): void {
   if (memory === null || !mayLackMemory(death)) return;
   const { workerBytes, largestBytes } = memory;
@@ -221,7 +235,7 @@ function raiseMemory({ rules }: MapState, tried: Tried, { death, memory }: Fault
 
 function delay(state: MapState, index: number, atMs: number): void {
   const { delayed } = state;
-  // Later failures mostly wait longer, so the place is near the end.
+  // Search from the end, since later failures are usually retried later.
   let at = delayed.length;
   while (at > 0 && (delayed[at - 1] as { atMs: number }).atMs > atMs) at -= 1;
   delayed.splice(at, 0, { index, atMs });
@@ -239,13 +253,13 @@ function stop({ state, out }: Turn, end: MapEnd): void {
   state.handedBack.clear();
   state.delayed = [];
   state.tried.clear();
-  // What this step wanted to send before has no one to take it any more.
+  // Drop the tasks queued earlier in this step, since their results are no longer needed.
   out.send = [];
   state.end = end;
   out.end = end;
 }
 
-/** Sends what may be sent, asks the source for more, and says when to look again. */
+/** Sends as many tasks as the limits allow, requests more inputs, and sets the next wake-up time. */
 function sendAndPull(turn: Turn): void {
   const { state, out, nowMs } = turn;
   wakeDelayed(turn);
@@ -266,9 +280,10 @@ function sendAndPull(turn: Turn): void {
 }
 
 /**
- * By the few tasks that it has, the scheduler cannot know how many workers are needed.
+ * Reports the remaining work to the scheduler, which sees too few tasks to know how many workers are
+ * needed.
  *
- * @returns when to look again
+ * @returns the time of the next check, or null if none is needed
  */
 function tellRemaining(turn: Turn): number | null {
   const { state, out, nowMs } = turn;
@@ -291,7 +306,7 @@ function tellRemaining(turn: Turn): number | null {
   return state.tellAtMs;
 }
 
-/** Inputs of unknown length are taken to be half read. */
+/** Counts the unread calls. Inputs of unknown length are assumed to be half read. */
 function unread({ sourceEnded, total, arrived }: MapState): number {
   if (sourceEnded) return 0;
   return Number.isFinite(total) ? Math.max(0, total - arrived) : arrived;
@@ -311,7 +326,7 @@ function remainingTasks(state: MapState, calls: number): RemainingTasks {
   };
 }
 
-/** Calls whose time has come are tried again. */
+/** Queues the calls whose retry delay has passed. */
 function wakeDelayed({ state, nowMs }: Turn): void {
   const { delayed } = state;
   let due = 0;
@@ -319,7 +334,7 @@ function wakeDelayed({ state, nowMs }: Turn): void {
   if (due > 0) state.alone.push(delayed.splice(0, due).map(({ index }) => index));
 }
 
-/** Not each alone: one call may have been slow, and every task loads what the calls share. */
+/** Resends returned calls in batches, since perhaps only one call was slow and each task loads the shared values. */
 function sendHandedBack(turn: Turn): void {
   const { state } = turn;
   const { handedBack } = state;
@@ -339,7 +354,7 @@ function sendWaiting(turn: Turn): void {
   }
 }
 
-/** The first calls of a queue; fewer than `most` if their large values add too much to those of the first. */
+/** Takes up to `most` calls from a queue, stopping if their large values add over `taskBytes` to the first call's. */
 function takeCalls({ sizes }: MapState, queue: Queue<number>, most: number): OpenTask {
   if (sizes.size === 0) return { indexes: queue.take(most), copiedBytes: 0 };
   const inTask = new Set<LargeValue>();
@@ -356,7 +371,7 @@ function takeCalls({ sizes }: MapState, queue: Queue<number>, most: number): Ope
   return { indexes: queue.take(calls), copiedBytes };
 }
 
-/** Makes one task of the first calls of a queue. */
+/** Sends the first calls of a queue as one task. */
 function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
   const task = takeCalls(state, queue, most);
   const { indexes } = task;
@@ -375,31 +390,31 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
   out.send.push(batch);
 }
 
-/** Too little is known, and it is worth waiting a moment to know more. */
+/** Whether the map is still in its pilot phase, which holds most calls back until durations are known. */
 function isPilot({ state, nowMs }: Turn): boolean {
   if (nowMs >= (state.pilotUntilMs ?? Number.POSITIVE_INFINITY)) return false;
   const { pilotEnds, pilotEndsPerSlot } = mapCoreLimits;
   return state.ends < Math.max(pilotEnds, pilotEndsPerSlot * slotsFor(state));
 }
 
-/** Slots that work for this map at a time. */
+/** Returns the number of slots that this map may use at once. */
 const slotsFor = ({ slots, rules }: MapState): number =>
   Math.min(slots, rules.parallelism ?? slots);
 
-/** Whether the user and memory allow another task. */
+/** Whether `parallelism` and the memory limit allow another task. */
 function hasRoom(state: MapState): boolean {
   const { tasks, rules, copiedBytes } = state;
   if (tasks.size >= (rules.parallelism ?? Number.POSITIVE_INFINITY)) return false;
   return !areEnough(state, tasks.size, copiedBytes);
 }
 
-/** So many calls or tasks take all the memory that they may, and leave no slot without work. */
+/** Whether `count` calls or tasks have reached the memory limit and are enough to keep every slot busy. */
 const areEnough = (state: MapState, count: number, bytes: number): boolean =>
   state.rules.maxInFlight === null &&
   bytes >= mapCoreLimits.inFlightBytes &&
   count >= mapCoreLimits.largePerSlot * slotsFor(state);
 
-/** How many tasks of waiting calls may go now. */
+/** Returns how many tasks may be sent from `waiting` now. */
 function sendable(turn: Turn): number {
   const { state } = turn;
   const { pilotCalls, tasksPerSlot, tasksAtLeast } = mapCoreLimits;
@@ -414,11 +429,11 @@ function sendable(turn: Turn): number {
     );
   }
   if (state.rules.alone || !isSmall(typicalMs)) return state.waiting.length;
-  // The first calls of a function are slow; what is sent by their measure would stay so.
+  // Send only a few tasks: the first calls are slow, so batches sized by their timings are too small.
   return Math.max(tasksAtLeast, tasksPerSlot * slotsFor(state)) - state.tasks.size;
 }
 
-/** How many small calls a task makes; 1 if they are not small, or nothing is known. */
+/** Returns the batch size, which is 1 if calls are long or their duration is unknown. */
 function callsPerTask(state: MapState): number {
   const { taskMs, taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } =
     mapCoreLimits;
@@ -434,7 +449,7 @@ function callsPerTask(state: MapState): number {
     taskCalls,
     callsIn(taskMs),
     taskBytes / Math.max(state.bytesPerCall, 1),
-    // All slots get something to do, and twice, so that the faster ones can take more.
+    // Aim for at least two tasks per slot, so that faster slots can take more of the work.
     Math.max(left / 2 / slots, minBatch),
   ];
   return Math.max(1, Math.floor(Math.min(...bounds)));
@@ -444,18 +459,18 @@ function isSmall(durationMs: number | null): durationMs is number {
   return durationMs !== null && durationMs <= mapCoreLimits.taskMs / 2;
 }
 
-/** The median of the last durations: the first ones of each worker are not typical. */
+/** Returns the median of recent durations, which discounts the slow first calls of each worker. */
 function typicalDuration({ durations }: MapState): number | null {
   if (durations.length === 0) return null;
   const sorted = durations.toSorted((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)] as number;
 }
 
-/** Calls that may be between the inputs and the user. */
+/** Returns the limit on calls that have been read but whose outcome the user has not consumed. */
 const inFlight = ({ rules, slots }: MapState): number =>
   rules.maxInFlight ?? Math.max(mapCoreLimits.inFlight, mapCoreLimits.inFlightPerSlot * slots);
 
-/** Asked for in larger chunks, since each costs a message. */
+/** Returns how many calls to read now. They are read in large chunks, since each chunk costs a message. */
 function pullable(state: MapState): number {
   if (state.sourceEnded || areEnough(state, openCalls(state), state.heldBytes)) return 0;
   const allowed = inFlight(state);

@@ -1,5 +1,5 @@
-// How a process that was started to coordinate becomes the owner of the run folder. Loads little, since
-// many jobs may try at once.
+// Makes a new coordinator the owner of the run folder. This file has few imports, since many jobs may try
+// at once.
 import { isAcmeError } from "@acme/protocol";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
@@ -9,7 +9,10 @@ import { freeReserve, type Request } from "../status/records.js";
 import { hasStopped, staysSuspended } from "./core/handover.js";
 import type { JobPlace } from "./job-place.js";
 
-/** On a full quota the run's reserve makes room, since only a coordinator can stop the run with that cause. */
+/**
+ * Claims the run folder. If the disk is full, frees the run's reserved space and retries, since only a
+ * coordinator can stop the run and report that cause.
+ */
 async function claimWithRoom(
   run: Request,
   job: Parameters<typeof OwnerToken.claim>[1],
@@ -23,7 +26,7 @@ async function claimWithRoom(
   }
 }
 
-/** @returns undefined if its owner lives, or may */
+/** Tries to become the owner of the run. Returns undefined if the current owner may still be alive. */
 export async function claimRun(
   run: Request,
   { job, cause }: JobPlace,

@@ -1,15 +1,16 @@
-// The program of a detached run's processes, started with its private folder and a role. It loads the package
-// from outside its own bundle, since workers import shipped functions by their path; a launcher needs none of it.
+// The entry point of a detached run's launcher, supervisor and coordinator. Its arguments are the private
+// folder and a role. It loads the client package from outside this bundle, since workers import shipped
+// functions by their path. A launcher does not load the package.
 import { type Request, readJson, requestPath } from "../status/records.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
 import { launch } from "./launcher.js";
 
 const [home = "", role = "", ...words] = process.argv.slice(2);
-// Without a request, the run has ended while this job waited.
+// A missing request means that the run ended while this job was queued.
 const run = readJson<Request>(requestPath(home)) ?? process.exit(0);
 if (role === "job") process.exit(await launch(run, words[0] ?? "", words.slice(1)));
 
-// The variables of this job would reach the jobs that it submits, and tell them of CPUs and GPUs that are not theirs.
+// Replace the environment, or jobs submitted from here would inherit this job's CPU and GPU variables.
 for (const name of Object.keys(process.env)) delete process.env[name];
 Object.assign(process.env, run.env);
 // Grid Engine warns of a suspension with USR1, at which Node would open its debugger.
@@ -24,7 +25,7 @@ async function load(): Promise<typeof import("../index.js")> {
 if (role === "supervisor") await (await load()).supervise(run);
 else {
   const place: JobPlace = JSON.parse(words[0] ?? "{}");
-  // Before the package is loaded, since most attempts are in vain.
+  // Claim the run before loading the package, since most claims fail.
   const { claimRun } = await import("./claim-run.js");
   const listJobs = async () => (await load()).listRunJobs(run);
   const owner = (await claimRun(run, place, listJobs)) ?? process.exit(exitCodes["not-owner"]);

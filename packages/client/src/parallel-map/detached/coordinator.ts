@@ -1,5 +1,5 @@
-// The process that owns a detached run for a while: it resumes the run, and either ends it or leaves it to the
-// next one. It runs beside the worker of a job, or on the submitting machine.
+// The coordinator, which is the current owner of a detached run. It resumes the run, and either ends it or
+// hands it over to the next coordinator. It runs beside a job's worker or on the submitting machine.
 
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -37,7 +37,7 @@ import { ProgressRecord } from "./progress-record.js";
 export const listRunJobs = async (run: Request): Promise<readonly RunJob[]> =>
   (await jobsOf(run)?.list()) ?? [];
 
-/** @internal Returns when the run has ended; exits if it leaves the run to another process. */
+/** @internal Coordinates a run until it has ended. Exits the process if the run is handed over instead. */
 export const coordinate = (run: Request, owner: Ownership, place: JobPlace): Promise<void> =>
   new RunCoordinator(run, owner, place).coordinate();
 
@@ -47,14 +47,14 @@ class RunCoordinator {
   readonly #place: JobPlace;
   readonly #handle: FolderHandle;
   readonly #progress: ProgressRecord;
-  /** What the coordinator before has left; empty for the first. */
+  /** The state that the previous coordinator recorded. Empty if there was none. */
   readonly #before: CoordinatorState;
   #state: CoordinatorState;
-  /** Aborted with the end of the run. */
+  /** Aborted to stop the run, with a `RunEnd` as the reason. */
   readonly #stop = new AbortController();
   #isLeaving = false;
   #hasEnded = false;
-  /** The worker of its job is running. */
+  /** Whether the worker in this coordinator's job is running. */
   #hasWorker = true;
   #isSupervised = false;
 
@@ -77,20 +77,20 @@ class RunCoordinator {
     if (this.#isLeaving) await new Promise(() => {});
     this.#hasEnded = true;
     await freeReserve(run).catch(() => {});
-    // Whoever finds the run without a job from now on finishes this.
+    // Record the outcome first, so that another process can finish ending the run if this job is killed.
     await this.#record({ ending: end }).catch(() => {});
     await this.#progress.flush();
     const release = () => this.#owner.release();
     await endRun(run, end, { job: job?.name, release, handle: this.#handle });
   }
 
-  /** @returns the end of the run, if its coordinators keep crashing */
+  /** Records the start of this coordinator. If coordinators keep crashing, returns the outcome `died` instead. */
   async #begin(): Promise<RunEnd | undefined> {
     const { job, cause } = this.#place;
     const { done, failed } = progressOf(this.#run);
     const ended = done + failed;
     const { crashes: before = 0, ended: endedBefore } = this.#before;
-    // The end of a job is no crash; how often jobs are replaced is bounded by their clusters.
+    // A job that ends does not count as a crash. The clusters limit how often jobs are replaced.
     const crashes = endedBefore === ended ? before + Number(cause === "crashed") : 0;
     if (crashes >= detachLimits.crashes) {
       const text = `its coordinator crashed ${crashes} times without a finished call`;
@@ -108,7 +108,10 @@ class RunCoordinator {
     if (read(this.#run, "")?.id === this.#run.id) await write(this.#run, "-state", this.#state);
   }
 
-  /** Nothing may be tidied up on the way out: the jobs and files are those of the new owner now. */
+  /**
+   * Exits if another coordinator has taken over. Does not clean up, since the jobs and files belong to the
+   * new owner.
+   */
   #exitIfDisplaced(): void {
     if (this.#hasEnded || this.#owner.check() !== "taken") return;
     say(`the coordinator on ${hostname()} was silent for too long, and another has taken over`);
@@ -121,7 +124,8 @@ class RunCoordinator {
 
   #watch(): void {
     for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
-      // The batch system may leave enough time to finish the container.
+      // Ignore the signal while finishing, since the batch system may leave enough time to complete the
+      // container.
       process.on(signal, () => this.#isFinishing || this.#leave(signal));
     }
     process.once(timeLimitWarning, () => void this.#leaveToLongerJob());
@@ -130,7 +134,7 @@ class RunCoordinator {
       const due = dueEnd(this.#run);
       if (due !== undefined) this.#stop.abort(due);
     };
-    // A file server that is away for a moment ends no run.
+    // Ignore errors, so that a brief file server outage does not end the run.
     setInterval(() => look().catch(() => {}), detachLimits.lookMs);
     const { job } = this.#place;
     if (job === undefined) return;
@@ -149,7 +153,7 @@ class RunCoordinator {
     setInterval(lookForSupervisor, detachLimits.silentMs);
   }
 
-  /** After the warning of the time limit. Without a successor, it coordinates until its job ends. */
+  /** Hands the run over to a job with more time left. If there is none, keeps coordinating until this job ends. */
   async #leaveToLongerJob(): Promise<void> {
     const { job } = this.#place;
     for (; job !== undefined && !this.#isFinishing; await sleep(detachLimits.overdueMs)) {
@@ -181,7 +185,10 @@ class RunCoordinator {
     }
   }
 
-  /** Workers go on with their calls, and the next coordinator takes them over as it does after a crash. */
+  /**
+   * Exits without ending the run. Workers continue their calls, and the next coordinator adopts them as
+   * after a crash.
+   */
   async #leave(why: string): Promise<void> {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
@@ -201,7 +208,8 @@ class RunCoordinator {
       const { message, stack = message } = error as Error;
       say(isAcmeError(error) ? message : stack);
       if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
-      // A network or file system may be back for the next coordinator; edited code stays edited.
+      // Errors such as edited code are permanent and end the run. Network and file system errors may clear
+      // up, so the next coordinator tries again.
       if (isAcmeError(error) && error.code !== "NO_CLUSTER")
         return { state: "died", cause: message };
       await this.#record({ error: message });
@@ -223,7 +231,7 @@ class RunCoordinator {
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype },
         ...{ signal: this.#stop.signal, handleSignals: false, progress: true },
-        // A job must never wait for another.
+        // Do not block this job while it waits for other jobs to start.
         ...(run.inJob && { setupTimeout: undefined }),
         onProgress: (progress) => this.#progress.count(progress),
       },
@@ -245,7 +253,7 @@ class RunCoordinator {
   #facts(memoryKill: MemoryKill | undefined): Coordinator {
     const run = this.#run;
     const owner = this.#owner;
-    // The run stays in its hands until its jobs are gone, or another job would take it over.
+    // Keep ownership until the run's jobs are gone, or another job would take the run over.
     const keep = async () => {};
     return {
       ...run,

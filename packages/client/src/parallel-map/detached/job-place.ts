@@ -1,13 +1,12 @@
-// What a coordinator and the process that starts it tell each other: its place, and how it has ended.
-// Only types and numbers.
+// The interface between a coordinator and the process that starts it: its argument and its exit codes.
 import type { StartCause } from "./core/launcher.js";
 
-/** What a coordinator is told by the process that starts it. */
+/** Tells a coordinator where it is running and why it was started. */
 export interface JobPlace {
-  /** Undefined on the submitting machine. */
+  /** The coordinator's job, or undefined on the submitting machine. */
   readonly job?: { readonly name: string; readonly hasWorker: boolean } | undefined;
   readonly cause?: StartCause | undefined;
 }
 
-/** Every other exit code means a crash. */
+/** The exit codes of a coordinator. Any other code means a crash. */
 export const exitCodes = { left: 0, "not-owner": 75 } as const;

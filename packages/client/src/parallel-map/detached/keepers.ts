@@ -1,5 +1,5 @@
-// What all processes of a detached run that submit jobs tell its clusters, and how they write to its log.
-// Starts nothing.
+// Helpers for the processes of a detached run that submit jobs: the `JobKeeper` settings that they pass to
+// clusters, and logging.
 import { appendFileSync } from "node:fs";
 import { standardError } from "@acme/runtime";
 import type { JobKeeper } from "../../kept-cluster.js";
@@ -20,14 +20,14 @@ export function appendToLog(run: Request, text: string): void {
   }
 }
 
-/** Arguments of Node that make it the launcher of a job. */
+/** Returns the Node arguments that start the launcher of a job. */
 export const launcherOf = ({ kept }: Request): string[] => [
   coordinatorProgram(),
   kept.folder,
   "job",
 ];
 
-/** What makes the jobs of a run alike, whoever submits them. */
+/** Returns the settings that all jobs of a run share, whichever process submits them. */
 export const jobFacts = (
   run: Request,
 ): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
@@ -37,7 +37,7 @@ export const jobFacts = (
   earlierQuota: (cluster) => progressOf(run).demands[cluster]?.quota,
 });
 
-/** For the process that detaches the run, and for its background process. */
+/** Creates the `JobKeeper` for a process that submits jobs without coordinating: the submitter or the supervisor. */
 export const submittingKeeper = (
   run: Request,
   {

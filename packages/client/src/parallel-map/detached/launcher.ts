@@ -27,12 +27,14 @@ import {
 } from "./core/launcher.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
 
-/** Those with which batch systems announce the end or the suspension of a job. */
+/** The signals that batch systems send before they end or suspend a job. */
 const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGXCPU"] as const;
 
 /**
- * @param command - of the worker; empty for a job that may only coordinate
- * @returns the exit code of the job, which is that of its worker
+ * Runs the launcher until the job is finished.
+ *
+ * @param command - the worker's command line, or empty for a job that only coordinates
+ * @returns the exit code of the job, which is the worker's exit code
  */
 export function launch(run: Request, job: string, command: readonly string[]): Promise<number> {
   return new Promise((resolve) => new Launcher(run, job, command, resolve).start());
@@ -47,9 +49,9 @@ class Launcher {
   #worker: ChildProcess | undefined;
   #coordinator: ChildProcess | undefined;
   #exitCode = 0;
-  /** The last release that it has seen. */
+  /** The last owner that was seen to release the run, and the heartbeat to report to the core for it. */
   #release: { readonly owner: number; readonly beat: string | null } | undefined;
-  /** The release of the run, which has to be through before the job ends. */
+  /** A pending release of the run, which must finish before the job exits. */
   #releasing: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -102,7 +104,7 @@ class Launcher {
           : { type: "looked", beat: beat ?? this.#beatOfReleased(owner) },
       );
     } catch (error) {
-      // Other errors pass, as when a file server restarts.
+      // Other errors are treated as temporary, such as those during a file server restart.
       if (isGone(error)) {
         const text = `acme: ${folder} was moved or deleted, or cannot be seen on ${hostname()}\n`;
         if (this.#exitCode === 0) process.stderr.write(text);
@@ -114,8 +116,9 @@ class Launcher {
   }
 
   /**
-   * Only the job that sees a release first starts a coordinator at once. To the others it counts as an owner
-   * without a heartbeat, so they try if it gets nowhere.
+   * Returns the heartbeat to report for a released run. The first job to see the release gets null, and
+   * starts a coordinator at once. The others get a constant value, like a silent owner's, so they try later
+   * if the first job fails.
    */
   #beatOfReleased(owner: number): string | null {
     if (this.#state.isEnding || this.#state.isWarned) return null;
@@ -145,7 +148,8 @@ class Launcher {
     const place: JobPlace = { job: { name: this.#job, hasWorker: this.#state.hasWorker }, cause };
     const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(place)];
     const log = openLog(logOf(this.#run));
-    // The end of its input tells it that the worker has ended, or this process.
+    // The coordinator's stdin closes when the worker or this launcher exits, which is how it learns of
+    // that.
     this.#coordinator = spawn(process.execPath, argv, { stdio: ["pipe", log ?? 2, log ?? 2] });
     if (log !== undefined) closeSync(log);
     this.#coordinator.stdin?.on("error", () => {});
@@ -155,7 +159,7 @@ class Launcher {
   }
 }
 
-/** Tells the exit code as a shell would, also of a process that could not start. */
+/** Calls `listener` with the child's exit code as a shell would report it, even if the child failed to start. */
 function onEnd(child: ChildProcess, listener: (code: number) => void): void {
   child.once("exit", (code, signal) =>
     listener(code ?? 128 + constants.signals[signal ?? "SIGKILL"]),
@@ -171,7 +175,7 @@ function exitOf(code: number): CoordinatorExit {
   return code === exitCodes["not-owner"] ? "not-owner" : "crashed";
 }
 
-/** False if the folder is there already, or cannot be made. */
+/** Creates a folder. Returns false if it already exists or cannot be created. */
 function isMade(folder: string): boolean {
   try {
     mkdirSync(folder);
@@ -181,7 +185,7 @@ function isMade(folder: string): boolean {
   }
 }
 
-/** Undefined on a full disk, where the job's own output has to do. */
+/** Opens the run's log. Returns undefined on failure, as on a full disk; the job's stderr is then used instead. */
 function openLog(path: string): number | undefined {
   try {
     return openSync(path, "a");

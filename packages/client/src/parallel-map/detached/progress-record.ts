@@ -11,11 +11,11 @@ import {
 } from "../status/records.js";
 
 export class ProgressRecord {
-  /** Every call has ended. */
+  /** Whether all calls have finished. */
   isComplete = false;
   readonly #run: Submission;
   readonly #beforeWrite: () => void;
-  /** Of the clusters that this process has started. */
+  /** The job demand of each cluster that this process has started. */
   readonly #demands = new Map<string, JobDemand>();
   #progress: RunProgress;
   #timer: NodeJS.Timeout | undefined;
@@ -39,13 +39,13 @@ export class ProgressRecord {
     return [...this.#demands.values()].some(({ quota }) => quota !== undefined);
   }
 
-  /** @param progress - `done` includes the failed calls, and starts from 0 with each coordinator */
+  /** Updates the call counts. `done` includes failed calls, and restarts from 0 with each coordinator. */
   count({ done, failed, total }: { done: number; failed: number; total: number }): void {
     this.isComplete = done >= total;
     if (done > this.ended) this.#change({ done: done - failed, failed });
   }
 
-  /** Calls can run from now on; how long the run has waited says nothing about how long they take. */
+  /** Starts measuring the rate of calls. Called once calls can run, so that time in the queue is excluded. */
   startPace(): void {
     this.#change({ pace: { sinceMs: Date.now(), ended: this.ended } });
   }
@@ -65,7 +65,7 @@ export class ProgressRecord {
     this.#timer ??= setTimeout(() => void this.flush(), detachLimits.soonMs).unref();
   }
 
-  /** Never fails: on a full disk the figures of a moment ago will do. */
+  /** Writes the progress file. Errors such as a full disk are ignored, since slightly stale counts are acceptable. */
   async flush(): Promise<void> {
     clearTimeout(this.#timer);
     this.#timer = undefined;

@@ -1,5 +1,5 @@
-// Submits the first jobs of a detached run, of all sizes that its calls need. Whoever asks for
-// that cancels them if it fails.
+// Submits the first jobs of a detached run, in every size that its calls need. On failure, the caller must
+// cancel the jobs that were submitted.
 import { formatBytes } from "@acme/runtime/text";
 import { provideCluster } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
@@ -9,7 +9,7 @@ import type { JobGroup } from "../dispatch/job-groups.js";
 import { progressPath, type Request, type RunProgress, writeJson } from "../status/records.js";
 import { launcherOf, submittingKeeper } from "./keepers.js";
 
-/** What a job needs for its launcher and a coordinator, from measurements of their peak memory. */
+/** Estimates the memory that a job needs for its launcher and a coordinator, based on measured peaks. */
 export function coordinatorBytes(calls: number, inputBytes: number): number {
   const { baseBytes, bytesPerCall, inputCopies } = detachLimits;
   return baseBytes + calls * bytesPerCall + inputCopies * inputBytes;
@@ -17,7 +17,7 @@ export function coordinatorBytes(calls: number, inputBytes: number): number {
 
 interface FirstJobs {
   readonly groups: readonly JobGroup[];
-  /** Of all calls, and of those that have a result. */
+  /** The total number of calls. `done` counts the calls that already have a result. */
   readonly calls: number;
   readonly done: number;
   readonly say: (text: string) => unknown;

@@ -1,5 +1,5 @@
-// Detaches a map: stores its run, checks all that can be checked here, submits its first jobs and starts its
-// background process. No call is made here.
+// Detaches a map: stores its run, validates as much as possible on this machine, submits the first jobs and
+// starts the supervisor.
 
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
@@ -62,8 +62,10 @@ export interface DetachedRun {
 type Say = (text: string) => unknown;
 
 /**
- * @param given - with options that have been checked
- * @param isResumed - it keeps the options of its last submission
+ * Submits a map as a detached run.
+ *
+ * @param given - the map, whose options have already been validated
+ * @param isResumed - whether to reuse the detach options of the run's last submission
  */
 export async function detachRun(
   given: MapDefinition,
@@ -79,7 +81,7 @@ export async function detachRun(
   const definition = { ...given, options };
   const say: Say = (text) => options.progress === false || standardError.write(`acme: ${text}\n`);
   const folder = await RunSession.open(definition);
-  // As in an attached run, `--quiet` does not hide these.
+  // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
     for (const text of folder.habits) standardError.write(`acme: WARNING: ${text}\n`);
   }
@@ -95,7 +97,7 @@ export async function detachRun(
     await folder.discard();
     throw error;
   }
-  // Jobs that have started meanwhile are waiting for this.
+  // Release the folder. Jobs that have already started are waiting to claim it.
   await folder.handOver();
   const { request, jobs } = submitted;
   await startSupervisor(request);
@@ -116,7 +118,7 @@ function placeText({ request: { inJob, host }, jobs }: Submitted): string {
   return `${queued}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
 }
 
-/** What an attached run would say before its first call. */
+/** Returns the messages that an attached run would print before its first call. */
 function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSession): string[] {
   const notes = [
     ...storageRules(options).notes,
@@ -154,7 +156,10 @@ interface Submitted {
   readonly jobs: readonly RunJob[];
 }
 
-/** The plan is accepted only once the batch system has taken the jobs, so that a refused update costs nothing. */
+/**
+ * Submits the jobs and records the submission. The plan is accepted only after the batch system has
+ * accepted the jobs, so that a rejected update loses no results.
+ */
 async function submit(
   definition: MapDefinition,
   folder: RunSession,
@@ -169,13 +174,13 @@ async function submit(
     return memoryEstimate;
   });
   const [{ wish }] = groups;
-  // Without a call to make, the background process finishes the container and nothing is queued.
+  // If no calls are left, the background process finishes the container and no job is submitted.
   const isComplete = folder.found === definition.inputs.count;
   const provider = definition.options.local || isComplete ? undefined : await providerFor(wish);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
-  // Only a start shows whether the calls fit this machine.
+  // Start a trial cluster, which is the only way to check that the calls fit on this machine.
   const trial =
     provider || isComplete
       ? undefined
@@ -188,7 +193,7 @@ async function submit(
     module: provider?.detaching?.module,
   };
   await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
-  // Without an owner, another map would take the private folder for that of an abandoned run.
+  // Claim the private folder, or another map would remove it as abandoned.
   const token = await OwnerToken.claim(run.kept.folder);
   const queue = jobsOf(run);
   const counts = { calls: definition.inputs.count, done: folder.found };
@@ -229,7 +234,7 @@ function requestOf(
   { session, inputBytes }: RunSession,
   { thenCommand, coordinatorOptions }: OwnDetachOptions,
 ): Omit<Request, "module"> {
-  // These have done their work, or are stored with the run.
+  // Leave out the options that have already been applied or are stored with the run.
   const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
   return {
     ...run,
@@ -246,7 +251,8 @@ function requestOf(
 
 async function startSupervisor(request: Request): Promise<void> {
   const log = await open(logOf(request), "a");
-  // While a host has a file open for writing, NFS shows it zeros for what other hosts append.
+  // Do not keep the log open if jobs write to it: on NFS, this host would read zeros where other hosts have
+  // appended.
   const output = request.inJob ? "ignore" : log.fd;
   const argv = [coordinatorProgram(), request.kept.folder, "supervisor"];
   const child = spawn(process.execPath, argv, {

@@ -1,5 +1,6 @@
-// The background process that a detached run leaves on the submitting machine. Where jobs coordinate, it only
-// submits those that no coordinator can. Elsewhere it starts the coordinator, and another one after each crash.
+// The supervisor, which is the background process of a detached run on the submitting machine. If the run
+// is coordinated from its jobs, the supervisor submits jobs when no coordinator can. Otherwise it starts
+// the coordinator and restarts it after a crash.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -32,13 +33,13 @@ import { appendToLog, say, submittingKeeper } from "./keepers.js";
 
 /** @internal */
 export async function supervise(run: Request): Promise<void> {
-  // Its heartbeat tells others that this process lives.
+  // The token's heartbeat shows other processes that the supervisor is alive.
   await OwnerToken.claim(run.kept.folder);
   const handle = new FolderHandle(run);
   process.disconnect?.();
   if (run.inJob) await backUpJobs(run, jobsOf(run) as RunJobs, handle);
   else await restartCoordinators(run, handle);
-  // Whoever has recorded the end may have been killed right afterwards.
+  // The process that recorded the outcome may have been killed before it could clean up.
   await removePrivateFiles(run);
 }
 
@@ -57,7 +58,7 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
     place = code === exitCodes.left ? {} : { cause: "crashed" };
     if (code === exitCodes.left) continue;
     say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
-    // One that crashes before it owns the run cannot count that itself.
+    // Count the crashes that happen before a coordinator owns the run, since it cannot record those itself.
     const after = await heartbeatOf(run.records).catch(() => undefined);
     crashes = after?.owner === before.owner ? crashes + 1 : 0;
     if (crashes < detachLimits.crashes) continue;
@@ -74,7 +75,7 @@ async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Pr
   const state = new SupervisorState(Date.now());
   const events: SupervisorEvent[] = [];
   let underWay: Promise<unknown> = Promise.resolve();
-  // From now on it knows the jobs, even when their records are gone.
+  // List the jobs once now, so that they are remembered even if their records are deleted.
   await jobs.list().catch(() => {});
   for (; !orUndefined(() => isOver(run)); await sleep(detachLimits.lookMs)) {
     const sight = await look(run).catch(() => undefined);
@@ -95,13 +96,14 @@ async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Pr
       );
   }
   await underWay;
-  // Left by nodes that may not cancel, or submitted while the run ended. Running jobs end by themselves.
+  // Cancel queued jobs that compute nodes could not cancel, or that were submitted while the run was
+  // ending. Running jobs exit by themselves.
   await jobs
     .cancel((job) => job.state !== "running")
     .catch((error: Error) => appendToLog(run, error.message));
 }
 
-/** A file server that is away for a while must not end the process that would outlast it. */
+/** Returns undefined if `read` throws, so that the supervisor survives a file server outage. */
 function orUndefined<T>(read: () => T): T | undefined {
   try {
     return read();

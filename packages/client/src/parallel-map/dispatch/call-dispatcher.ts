@@ -1,5 +1,5 @@
-// The calls of one run, once its folder and cluster are there: reads their arguments, sends them as the
-// core decides, and books each outcome in the report and the folder.
+// Runs the calls of a session once its folder and cluster are ready. Reads their arguments, sends them as
+// the core decides, and records each outcome in the report and the run folder.
 
 import {
   isOutOfMemory,
@@ -62,15 +62,15 @@ interface RunParts {
   readonly report: MapReportBuilder;
   readonly printer: RunPrinter;
   readonly folder: RunSession | undefined;
-  /** Values come as Python has pickled them. */
+  /** Whether results arrive as Python pickles. */
   readonly isPickled: boolean;
   readonly onResults: (results: readonly object[]) => void;
 }
 
 export class CallDispatcher {
-  /** A call was sent or handed out, so the run's folder has to stay. */
+  /** Whether a call has been sent or a stored result delivered. If so, the run folder must be kept. */
   hasBegun = false;
-  /** What the keys of its tasks have in common, once calls are made. */
+  /** The id shared by the keys of this map's tasks. Set when dispatching starts. */
   mapId: string | undefined;
   /** The batch jobs that were started for this map and end with it. */
   ownJobs: BatchJobs | undefined;
@@ -84,14 +84,14 @@ export class CallDispatcher {
   readonly #folder: RunSession | undefined;
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
-  /** Own values of the calls on their way. */
+  /** The per-call arguments of the calls in flight, by position. */
   readonly #ownArgs = new Map<number, OwnArgs>();
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   #nextIndex = 0;
-  /** Why the calls were cancelled, if a script has stayed edited. */
+  /** Set if the calls were cancelled because a script was edited and not restored. */
   #edited: ScriptEditedError | undefined;
-  /** The same if a result did not fit into the folder. */
+  /** Set if the calls were cancelled because there was no space for a result. */
   #diskFull: DiskFullError | undefined;
 
   constructor(parts: RunParts) {
@@ -105,24 +105,24 @@ export class CallDispatcher {
     this.usages = parts.folder?.usages ?? new CallUsages();
   }
 
-  /** Calls were cancelled that may still end. */
+  /** Whether cancelled calls may still be running. */
   get hasGivenUp(): boolean {
     return this.#sender?.hasGivenUp === true;
   }
 
-  /** What the calls have used, and what to ask for next time. */
+  /** A summary of the resources that the calls used, with advice on what to request next time. */
   get advice(): string | undefined {
     const { options, inputs } = this.#definition;
     return requestAdvice(this.usages, options, inputs.requests, this.#folder?.calls);
   }
 
-  /** Of a call that has not ended, by its number; else undefined. */
+  /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
   argumentsOf(taskId: number): ShownArguments | undefined {
     const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
     return ownArgs && shownArgumentsOf(this.#definition, ownArgs);
   }
 
-  /** Hands out what the folder has from earlier sessions, in place of making any call. */
+  /** Delivers the results of earlier sessions without running any call. */
   handOut(): void {
     this.hasBegun = true;
     const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
@@ -132,7 +132,7 @@ export class CallDispatcher {
   }
 
   /**
-   * Has the core decide and carries out what it wants, until it says that this is the end.
+   * Runs the core and carries out its actions until the map ends.
    *
    * @throws ScriptEditedError, DiskFullError
    */
@@ -140,7 +140,7 @@ export class CallDispatcher {
     const task = await this.#taskFor(client, signal);
     this.mapId = mapOfKey(task.prefix);
     const source = this.#definition.inputs.open();
-    // A task has one size and one time limit.
+    // Calls with individual requests cannot be batched, since a task has one size and one time limit.
     const rules = this.#definition.inputs.requests ? { ...this.#rules, alone: true } : this.#rules;
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
@@ -188,7 +188,7 @@ export class CallDispatcher {
   /** @throws NoClusterError if a call fits on no worker */
   async #taskFor(client: Client | undefined, signal: AbortSignal): Promise<MapTask> {
     const task = await taskOfMap(this.#definition, this.#folder);
-    // Batch jobs of the map's own are sized for their calls.
+    // Placement is unnecessary on the map's own batch jobs, which are sized for their calls.
     if (!client || this.ownJobs || !differInSize(this.#definition.inputs.requests)) return task;
     const onWaiting = () => this.#tellOfMissing(null);
     const placing = { client, task, done: this.#folder?.done, signal, onWaiting };
@@ -202,7 +202,7 @@ export class CallDispatcher {
   }
 
   #watchEdits(scripts: SubmittedScripts): () => void {
-    // What an earlier coordinator has waited for may be over.
+    // Clear any reason for waiting that an earlier coordinator recorded, since it may no longer apply.
     this.#folder?.explain(undefined);
     return watchEdits(scripts, {
       onWaiting: (text) => {
@@ -220,7 +220,10 @@ export class CallDispatcher {
     this.#loop?.post({ type: "cancel" });
   }
 
-  /** The calls whose results did not fit have not failed: they are missing, like those that are cancelled. */
+  /**
+   * Cancels the map and returns true if a result did not fit on the disk. Such calls count as missing, not
+   * failed.
+   */
   #stopsForFullDisk(event: Extract<MapEvent, { type: "task-ended" }>): boolean {
     const folder = this.#folder?.paths.folder;
     if (folder === undefined) return false;
@@ -248,7 +251,8 @@ export class CallDispatcher {
         this.hasBegun = true;
         this.#printer.log?.begin();
       }
-      // A worker has waited in vain, perhaps since before this coordinator began. Its calls have not failed.
+      // A worker timed out waiting for an edit to be undone; it may have started waiting under an earlier
+      // coordinator. Stop the run without failing its calls.
       if (event.type === "task-failed" && event.fault.code === "SCRIPT_EDITED") {
         this.#stopForEdit(((event.fault.payload as FailedCall).error as ScriptEditedError).path);
       }
@@ -272,7 +276,10 @@ export class CallDispatcher {
     return new JobSender(client, run, task, listener);
   }
 
-  /** The call that has exhausted the memory of the last coordinator's job, if no other was running there. */
+  /**
+   * Returns the position of the call that exhausted the memory of the last coordinator's job, if it ran
+   * there alone.
+   */
   #killedBefore(): number | undefined {
     const folder = this.#folder;
     const { taskIds = [] } = this.#definition.coordinator?.memoryKill ?? {};
@@ -308,7 +315,10 @@ export class CallDispatcher {
     this.#printer.say(`call ${id} ${text}`, "WARNING");
   }
 
-  /** At once, since the user may want to stop a run whose calls will all end so. */
+  /**
+   * Warns immediately about a killed call, since the user may want to stop a run in which every call would
+   * be killed.
+   */
   #tellOfKill({ index, error }: MapFailure): void {
     if (errorCodeOf(error) === "CALL_KILLED") {
       this.#tellOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
@@ -321,7 +331,7 @@ export class CallDispatcher {
     }
   }
 
-  /** At once, too: the remaining calls would repeat each other as well. */
+  /** Warns immediately if calls draw the same random numbers, since the remaining calls would do so too. */
   #tellOfDraws(index: number, { randomStates }: CallUsage): void {
     if (randomStates === undefined || this.#told.has("draws")) return;
     const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
@@ -332,7 +342,7 @@ export class CallDispatcher {
     this.#printer.warnOfResults(text);
   }
 
-  /** Calls were read from the inputs; some of them may be done since an earlier session. */
+  /** Passes a chunk of inputs to the core, separating the calls that finished in an earlier session. */
   readonly #arrived = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
     const first = this.#nextIndex;
     const sizes: [number, CallSize][] = [];
@@ -358,7 +368,7 @@ export class CallDispatcher {
     if (isLast) this.#loop?.post({ type: "source-ended" });
   };
 
-  /** An outcome was taken, so that others may come. */
+  /** Reports that the user has consumed an outcome, which makes room for another call. */
   taken(): void {
     const last = this.#loop?.last;
     if (last?.type === "taken") last.count += 1;
@@ -375,7 +385,7 @@ export class CallDispatcher {
     this.#definition.options.onProgress?.({ done: done + failed, failed, resumed, total });
   }
 
-  /** The own values of a call, for the last time. */
+  /** Removes and returns the per-call arguments of a finished call. */
   #letGo(index: number): OwnArgs | undefined {
     const ownArgs = this.#ownArgs.get(index);
     this.#ownArgs.delete(index);
@@ -414,7 +424,7 @@ export class CallDispatcher {
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};
-      // Looking a result up is not what its call took.
+      // If the worker found an existing result, the measured time is not the call's duration.
       const ran =
         usage === "found"
           ? { attempt: attempts }

@@ -1,5 +1,5 @@
-// What the task of each call asks for where calls of different sizes share the same workers, so that only
-// as many run at once as fit. It sends no call.
+// Computes the resources that each task requests when calls of different sizes share workers, so that a
+// worker runs only as many calls at once as fit.
 import { internalKey } from "@acme/protocol";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";
@@ -17,14 +17,15 @@ type Needs = ReturnType<typeof taskNeeds>;
 
 export interface WorkerShape {
   readonly slots: number;
-  /** Infinity: it has no limit. */
+  /** Infinity if the worker has no memory limit. */
   readonly memoryBytes: number;
   readonly resources: Readonly<Record<string, number>>;
 }
 
 /**
- * A scheduler adds up slots and resources, but not memory. So a call takes its memory from a resource of the worker
- * that was started for this purpose, and on any other worker takes as many slots as its share of the memory.
+ * Converts a call's needs into a task request. The scheduler accounts for slots and resources, but not for
+ * memory. A worker started for such calls therefore offers its memory as a resource. On other workers, a
+ * call requests slots in proportion to its share of the memory.
  *
  * @returns undefined if the call fits on none of the workers
  */
@@ -54,7 +55,7 @@ export function placeCall(needs: Needs, workers: readonly WorkerShape[]): Needs 
   };
 }
 
-/** To two digits, since a scheduler keeps a queue for each distinct request. */
+/** Rounds up to two significant digits, since the scheduler keeps a queue for each distinct request. */
 function roundedUp(bytes: number): number {
   const step = 10 ** Math.max(0, Math.floor(Math.log10(bytes)) - 1);
   return Math.ceil(bytes / step) * step;
@@ -70,9 +71,9 @@ interface Placing {
 }
 
 /**
- * The options of each call's task, by the workers that the cluster has once it has any.
+ * Waits until the cluster has a worker, and returns a function that computes the task options of each call.
  *
- * @throws NoClusterError if a call that is left fits on none of them; the signal's reason
+ * @throws NoClusterError if a remaining call fits on no worker; the signal's reason if it is aborted
  */
 export async function placeCalls(
   { inputs, options }: MapDefinition,
@@ -81,7 +82,7 @@ export async function placeCalls(
   const { client, task, done } = placing;
   const needsOf = (index: number) =>
     taskNeeds({ ...options, ...requestAt(inputs.requests, index) });
-  // Dask's workers run every task in one thread, so there only resources are added up.
+  // Dask's workers run every task in one thread, so only resources can limit concurrency there.
   if (task.python !== undefined || client.session.isDask) return needsOf;
   const present = await shapesOf(client);
   const workers = present.length > 0 ? present : await firstShapes(placing);
@@ -97,7 +98,7 @@ export async function placeCalls(
 }
 
 async function firstShapes({ client, task, signal, onWaiting }: Placing): Promise<WorkerShape[]> {
-  // Without a task, a cluster that grows with its work would never start a worker.
+  // Submit a dummy task, or an adaptive cluster would never start a worker.
   const probe = client.submit(() => null, [], { key: internalKey(`probe-${task.prefix}`) });
   const late = setTimeout(onWaiting, dispatchLimits.noWorkersMs);
   try {
@@ -109,7 +110,7 @@ async function firstShapes({ client, task, signal, onWaiting }: Placing): Promis
   }
 }
 
-/** Each distinct shape once. */
+/** Returns the distinct shapes of the cluster's JavaScript workers. */
 async function shapesOf(client: Client): Promise<WorkerShape[]> {
   const { workers } = await client.schedulerInfo();
   const shapes = Object.values(workers)

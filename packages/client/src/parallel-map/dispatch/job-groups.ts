@@ -1,5 +1,5 @@
-// Says which clusters a map starts for the calls that are left: one for each size of batch job, or a single
-// one for all calls. It starts nothing.
+// Decides which clusters a map needs for its remaining calls: one per job size, or a single cluster for all
+// calls.
 import type { ProvideOptions } from "../../provide-options.js";
 import { type CallRequest, differInSize } from "../inputs/call-requests.js";
 import { clusterWish } from "../options/cluster-options.js";
@@ -8,13 +8,16 @@ import { largestOf, neededBy, shareWorkers, sizeClasses } from "./size-classes.j
 
 /** One cluster of a map. */
 export interface JobGroup {
-  /** Ends the name of a kept cluster. Like the size of its jobs, it does not depend on which calls are left. */
+  /**
+   * The suffix of the cluster's name in a detached run. Like the job size, it does not depend on which
+   * calls remain.
+   */
   readonly suffix: string;
-  /** With `workers: 0` no job is submitted at the start: no call is left, or other groups have all workers. */
+  /** The cluster's options. `workers` is 0 if the group has no calls left or other groups have all the workers. */
   readonly wish: ProvideOptions;
-  /** What its workers are sized for, as far as calls differ in it. */
+  /** The per-call resources that the workers are sized for. Includes only resources that differ between calls. */
   readonly request: CallRequest;
-  /** The positions of the calls that are left for it; undefined if the calls do not differ in size. */
+  /** The positions of the group's remaining calls. Undefined if the calls do not differ in size. */
   readonly indexes: readonly number[] | undefined;
 }
 
@@ -22,8 +25,8 @@ export interface JobGroup {
 export type DoneCalls = Pick<ReadonlySet<number>, "has" | "size">;
 
 /**
- * The first group has the suffix "". If its provider turns out to have no batch jobs, its cluster is sized for all
- * calls (`withoutJobs`), and the other groups are not needed.
+ * Groups the calls by job size. The first group has the suffix "". If the provider does not use batch jobs,
+ * that group's cluster is sized for all calls (`withoutJobs`), and the other groups are unused.
  */
 export function jobGroups(
   definition: MapDefinition,
@@ -31,7 +34,8 @@ export function jobGroups(
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
   const { requests = {}, count } = definition.inputs;
-  // A begin time or a dependency that is kept from an earlier start has come if that start made calls.
+  // If an earlier session ran calls, the begin time or job dependency kept from it has already been
+  // satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
   const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
   const wishFor = (request: CallRequest, calls: number) =>
@@ -52,7 +56,8 @@ export function jobGroups(
     return [{ suffix: "", wish: forAll, request: largest, indexes: all }];
   const { nWorkers } = definition.options;
   const shares = firstShares(definition, left);
-  // They decide how many workers a job with a whole node has, so they count all calls.
+  // These shares set the number of workers in a whole-node job, so they are based on all calls, including
+  // finished ones.
   const lasting = shareWorkers(
     nWorkers ?? 0,
     classes.map(({ indexes }) => indexes.length),
@@ -69,18 +74,19 @@ export function jobGroups(
   return groups as [JobGroup, ...JobGroup[]];
 }
 
-/** The workers that each group asks for at its start; undefined: as many as its provider sees fit. */
+/** Returns the initial number of workers of each group. An undefined entry leaves the choice to the provider. */
 function firstShares(
   { options, coordinator }: MapDefinition,
   left: readonly (readonly number[])[],
 ) {
   const calls = left.map(({ length }) => length);
   if (options.nWorkers === undefined) return calls.map((count) => (count === 0 ? 0 : undefined));
-  // The jobs that a coordinator adopts have divided the workers already, and may be busy.
+  // A coordinator starts with no new workers: the jobs that it adopts already use the allowance, and may be
+  // busy.
   return coordinator ? calls.map(() => 0) : shareWorkers(options.nWorkers, calls);
 }
 
-/** The cluster for so many calls with these options in place of the map's. */
+/** Returns the options of a cluster for `calls` calls. `own` overrides the map's options. */
 export function jobWish(
   { fn, options, delayedStart }: MapDefinition,
   own: MapDefinition["options"],
@@ -91,7 +97,10 @@ export function jobWish(
   return { ...wish, delayedStart, mostWorkers: options.nWorkers, jobName: fn.name || "anonymous" };
 }
 
-/** A cluster that stays after the map is the current client's, and there is only one of those. */
+/**
+ * Whether the map may start several clusters. It may not if its cluster stays open, since there is only one
+ * current client.
+ */
 function mayHaveSeveral({ options, coordinator }: MapDefinition): boolean {
   const isLocal = coordinator ? coordinator.batchSystem === undefined : options.local;
   return !isLocal && !options.allocation && options.stopClient !== false;

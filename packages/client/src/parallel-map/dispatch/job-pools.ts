@@ -1,5 +1,5 @@
-// The clusters of a map that has started its own batch jobs, one for each size of job: starts them, sends each
-// call to its own, and moves the map's workers between them. Why calls were killed is not known here.
+// Manages the clusters of a map that submits its own batch jobs, one cluster per job size. Starts the
+// clusters, routes each call to the right one, and divides the allowed workers among them.
 
 import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
 import { getOrInsert, groupBy } from "@acme/runtime/values";
@@ -18,7 +18,7 @@ import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
 import { faultOf, keyOf, TaskSender } from "./task-sender.js";
 
-/** The cluster of one size of job. */
+/** The cluster for one job size. */
 export interface Pool {
   readonly client: Client;
   readonly jobs: BatchJobs;
@@ -31,15 +31,15 @@ interface PoolParts {
   readonly done: DoneCalls | undefined;
   /** The tasks that have not ended. */
   readonly batches: Map<TaskId, CallBatch>;
-  /** Who is told of the tasks on a cluster. */
+  /** Creates the listener for the tasks on a cluster. */
   readonly listenerFor: (client: Client, jobs: BatchJobs) => SenderListener;
 }
 
-/** A pool from the moment at which it is asked for. */
+/** A pool that has been requested and may still be starting. */
 interface Entry {
   readonly pool: Promise<Pool>;
   started?: Pool;
-  /** The most workers that it may have, where the map limits the total. */
+  /** The pool's worker limit, if the map limits the total. */
   limit: number;
   slots: number;
 }
@@ -52,15 +52,15 @@ export class JobPools {
   readonly #parts: PoolParts;
   readonly #listener: SenderListener;
   readonly #groups: readonly [JobGroup, ...JobGroup[]];
-  /** By position; a call that is not in it belongs to the first group. */
+  /** The group of each call, by position. Calls that are not listed belong to the first group. */
   readonly #groupOfCall = new Map<number, JobGroup>();
-  /** By the end of their names. */
+  /** The pools, by the suffix of their cluster's name. */
   readonly #entries = new Map<string, Entry>();
   #starting = 0;
   readonly #over = new AbortController();
   readonly #timer = setInterval(() => this.#shareWorkers(), dispatchLimits.shareWorkersMs).unref();
 
-  /** @param client - of the cluster of the first group */
+  /** @param client - the client of the first group's cluster */
   constructor(client: Client, parts: PoolParts, listener: SenderListener) {
     this.#parts = parts;
     this.#listener = listener;
@@ -68,7 +68,7 @@ export class JobPools {
     this.#groups = jobGroups(definition, done, definition.estimateMemory);
     const [first, ...others] = this.#groups;
     this.first = this.#poolOf(client, first, "");
-    // A cluster that is alone may have all workers.
+    // A map's only cluster may use all the workers.
     const limit =
       others.length === 0 ? (definition.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
@@ -89,7 +89,7 @@ export class JobPools {
     this.#awaitFirstWorker().catch(listener.onFatal);
   }
 
-  /** Those whose clusters are there. */
+  /** The pools whose clusters have started. */
   get started(): Pool[] {
     return [...this.#entries.values()].flatMap(({ started }) => started ?? []);
   }
@@ -104,7 +104,7 @@ export class JobPools {
     return this.#groupOfCall.get(indexes[0] as number) ?? this.#groups[0];
   }
 
-  /** The end of the name of the cluster that a task belongs on. */
+  /** Returns the name suffix of the cluster that should run a task. */
   suffixOf(batch: CallBatch): string {
     return this.#groupOf(batch).suffix + nameOf(batch.size);
   }
@@ -127,7 +127,10 @@ export class JobPools {
     }
   }
 
-  /** A suspended or unreachable job may still finish the calls that it began for an earlier coordinator. */
+  /**
+   * Reserves calls for the suspended or unreachable job that began them under an earlier coordinator, since
+   * that job may still finish them.
+   */
   async #reserveBegun(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
     const { definition, task } = this.#parts;
     if (definition.coordinator === undefined) return;
@@ -141,7 +144,7 @@ export class JobPools {
     }
   }
 
-  /** For calls that were killed. If such jobs cannot run, only these calls fail. */
+  /** Starts a pool of larger jobs for calls that were killed. If those jobs cannot run, only these calls fail. */
   #startLarger(batches: readonly [CallBatch, ...CallBatch[]]): Entry {
     const { definition } = this.#parts;
     const { nWorkers } = definition.options;
@@ -151,9 +154,9 @@ export class JobPools {
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
     const own = { ...group.request, ...memory, walltime };
     const sized = jobWish(definition, own, batches.length, definition.estimateMemory);
-    // Under a limit, its first worker has to wait until another cluster has given one up.
+    // If `nWorkers` is set, the pool starts empty and waits for another pool to release a worker.
     const wish = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
-    // Only these calls may be left, for hours.
+    // Release idle jobs, since the retried calls may be the only work for hours.
     this.first.jobs.releaseIdle({ minimum: 0 });
     const entry = this.#start(group, batch.size, wish);
     const giveUp = async (pool: Pool) => {
@@ -162,7 +165,7 @@ export class JobPools {
       const open = [...this.#parts.batches.values()].filter((one) => this.suffixOf(one) === suffix);
       pool.sender.cancel(open.map(({ taskId }) => taskId));
       this.#refuse(open, error);
-      // The next call that needs this size tries anew.
+      // The next call that needs this size starts a new pool.
       this.#entries.delete(suffix);
       await closePool(pool);
     };
@@ -191,7 +194,10 @@ export class JobPools {
     return entry;
   }
 
-  /** Without a limit on the total, a group may grow to what it has asked for, however few jobs it has adopted. */
+  /**
+   * Sets a pool's worker limit. Without `nWorkers`, a group may grow to its requested size, even if it
+   * adopted fewer jobs.
+   */
   #bound(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
     const isLimited = this.#parts.definition.options.nWorkers !== undefined;
     const maximum = isLimited ? limit : size && dispatchLimits.largerJobs;
@@ -204,7 +210,8 @@ export class JobPools {
     const listener = listenerFor(client, jobs);
     const onEvent: SenderListener["onEvent"] = (event) =>
       listener.onEvent(event.type === "slots" ? this.#allSlots(suffix, event.count) : event);
-    // A call takes as much of a worker as the largest of its group, for which the worker was sized.
+    // Each call requests as much as the largest call of its group, since the workers were sized for that
+    // call.
     const options = { ...task.options, ...taskNeeds({ ...definition.options, ...request }) };
     const sender = new TaskSender(client, { ...task, options }, { ...listener, onEvent });
     return { client, jobs, sender };
@@ -248,7 +255,7 @@ export class JobPools {
     });
   }
 
-  /** A worker that is taken from a cluster finishes its calls first. */
+  /** Redistributes the allowed workers among the pools. A worker that is removed finishes its calls first. */
   #shareWorkers(): void {
     if (this.#entries.size === 1) return;
     for (const { sender } of this.started) sender.rest();
@@ -273,12 +280,15 @@ export class JobPools {
     for (const { sender } of this.started) sender.cancel(taskIds);
   }
 
-  /** What the core holds back may be of any size, so only a map of one size can tell it. */
+  /**
+   * Reports the remaining work only if the map has a single job size, since the sizes of unsent calls are
+   * not known.
+   */
   tellRemaining(remaining: RemainingTasks): void {
     if (this.#groups.length === 1) this.first.sender.tellRemaining(remaining);
   }
 
-  /** The first cluster is left to whoever has started it. */
+  /** Closes all clusters except the first, which belongs to the caller. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.first.sender.close();
@@ -293,5 +303,5 @@ function closePool({ sender, client }: Pool): Promise<void> {
   return client.close();
 }
 
-/** A cluster that did not start has failed its calls already. */
+/** Ignores the error of a cluster that did not start, since its calls have already been failed. */
 const noop = (): void => {};

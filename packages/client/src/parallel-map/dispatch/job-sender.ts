@@ -1,5 +1,5 @@
-// Sends the calls of a map that has started its own batch jobs. It finds out which calls were killed for
-// memory or time, and in which larger size of job they are tried again.
+// Sends the calls of a map that submits its own batch jobs. Detects calls that were killed at a memory or
+// time limit, and chooses a larger job size for their retry.
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -22,11 +22,11 @@ import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-clus
 import { faultOf, keyOf } from "./task-sender.js";
 import { fateOf, isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
 
-/** How a call was cut short, as the scheduler or its worker tells it. */
+/** An interruption of a call, as reported by the scheduler or the worker. */
 interface Cut {
   readonly worker: string;
   readonly ranMs: number;
-  /** It is known that no other call ran on that worker. */
+  /** True if the call is known to have been the only one on its worker. */
   readonly isAlone: boolean;
 }
 
@@ -37,7 +37,7 @@ interface SentRun {
   readonly killedBefore: number | undefined;
 }
 
-/** The same for all coordinators of a run. */
+/** Returns the key of a task in `#cuts`, which is the same for all coordinators of a run. */
 const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
 
 export class JobSender implements CallSender {
@@ -49,7 +49,7 @@ export class JobSender implements CallSender {
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #over = new AbortController();
   readonly #cuts: Record<string, TimeLimitCut>;
-  /** When to ask next whether the job of a cut has ended, by the name of the job. */
+  /** When to next check whether a job that is near its time limit has ended, by job name. */
   readonly #askAtMs = new Map<string, number>();
   #killedBefore: number | undefined;
 
@@ -75,14 +75,15 @@ export class JobSender implements CallSender {
   #listenerFor(client: Client, jobs: BatchJobs): SenderListener {
     const onEvent = (event: MapEvent) => this.#listener.onEvent(this.#judged(event, jobs));
     client.session.subscribe(interruptionsTopic, (event) => this.#interrupted(event, jobs));
-    // Jobs come and go here; the cluster reports those that cannot start.
+    // Do not warn about missing workers: that is normal with batch jobs, and the cluster reports jobs that
+    // cannot start.
     return { ...this.#listener, onEvent, onMissing: () => {} };
   }
 
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
     for (const batch of batches) this.#batches.set(batch.taskId, batch);
     const killed = batches.find((batch) => this.#wasKilledBefore(batch));
-    // Sent again, it would take this coordinator along too.
+    // Do not resend the call that killed the last coordinator, since it would kill this coordinator too.
     const others = batches.filter((batch) => batch !== killed);
     const cut = others.filter((batch) => this.#cuts[cutName(batch)]?.isFinal);
     this.#pools.send(
@@ -92,13 +93,16 @@ export class JobSender implements CallSender {
     if (cut.length > 0) void this.#sendUnlessTooLong(cut, ownArgsOf);
     if (killed === undefined) return;
     this.#killedBefore = undefined;
-    // It counts as sent, even if it is the only call that is left.
+    // Report the killed call as sent, since it may be the only call left.
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     const { job = "" } = this.#definition.coordinator?.memoryKill ?? {};
     this.#killed(killed, this.#pools.first.jobs, job);
   }
 
-  /** For calls that were running at the end of a job, which may have ended before this coordinator began. */
+  /**
+   * Sends calls that were running near the end of a job, unless that job has timed out. The job may have
+   * ended before this coordinator started.
+   */
   async #sendUnlessTooLong(
     batches: readonly CallBatch[],
     ownArgsOf: (index: number) => OwnArgs,
@@ -113,11 +117,11 @@ export class JobSender implements CallSender {
   #wasKilledBefore(batch: CallBatch): boolean {
     const { kept, memoryKill } = this.#definition.coordinator ?? {};
     if (batch.indexes.length > 1 || batch.indexes[0] !== this.#killedBefore) return false;
-    // Otherwise that kill was charged already, and the call has moved on to a larger job.
+    // If the cluster differs, the kill was already counted and the call has moved to a larger job.
     return memoryKill?.cluster === `${kept?.name}${this.#pools.suffixOf(batch)}`;
   }
 
-  /** The same event; calls that ran out of memory get a larger job if they may have one. */
+  /** Returns the event with a larger job size added for calls that ran out of memory, if the options allow it. */
   #judged(event: MapEvent, jobs: BatchJobs): MapEvent {
     const batch = "taskId" in event ? this.#batches.get(event.taskId) : undefined;
     if (batch === undefined || !("taskId" in event)) return event;
@@ -163,7 +167,10 @@ export class JobSender implements CallSender {
     void this.#askWhy(batch, jobs, cut);
   }
 
-  /** The call is tried again meanwhile, as after a preemption or the crash of a node. */
+  /**
+   * Asks the batch system whether an interrupted call hit a job limit. Meanwhile the call is retried, as
+   * after a preemption or node crash.
+   */
   async #askWhy(batch: CallBatch, jobs: BatchJobs, { worker, ranMs, isAlone }: Cut): Promise<void> {
     const beganMs = Date.now() - ranMs;
     const end = await jobs.endOf(worker);
@@ -179,7 +186,10 @@ export class JobSender implements CallSender {
     return cut;
   }
 
-  /** A coordinator usually has the walltime of its workers, and so ends just before they do. */
+  /**
+   * Periodically saves which calls are running near the end of their jobs. The next coordinator needs this,
+   * since a coordinator usually has the same walltime as its workers and exits just before them.
+   */
   async #watchJobEnds(path: string): Promise<void> {
     while (true) {
       await sleep(dispatchLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
@@ -193,7 +203,7 @@ export class JobSender implements CallSender {
     }
   }
 
-  /** @returns those of these calls whose jobs have ended at their time limit */
+  /** Reports the calls whose jobs have timed out as killed, and returns their tasks. */
   async #chargeEndedJobs(batches: readonly CallBatch[]): Promise<CallBatch[]> {
     const jobs = await this.#definition.coordinator?.listJobs().catch(() => undefined);
     return batches.filter((batch) => {
@@ -222,13 +232,17 @@ export class JobSender implements CallSender {
       const batch = isNear || wasNear ? this.#batchOf(key) : undefined;
       if (batch === undefined) continue;
       if (isNear) this.#noteCut(batch, worker, Date.now() - ranMs, job);
-      // Its job was extended, or suspended for a while.
+      // The job's end has moved, because the job was extended or suspended.
       else if (this.#cuts[cutName(batch)]?.worker === worker) delete this.#cuts[cutName(batch)];
     }
     if (!isDeepStrictEqual(this.#cuts, readJson(path) ?? {})) await writeJson(path, this.#cuts);
   }
 
-  /** @param walltimeMs - the time limit that it has reached; undefined: it ran out of memory */
+  /**
+   * Reports to the core that a call was killed at a job limit.
+   *
+   * @param walltimeMs - the time limit that was reached, or undefined if the call ran out of memory
+   */
   #killed(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
     const [index, other] = batch.indexes;
     const isTime = walltimeMs !== undefined;
@@ -255,7 +269,7 @@ export class JobSender implements CallSender {
     return this.#pools.memoryOf(batch) ?? jobs.memoryBytes;
   }
 
-  /** Undefined at the ceiling, and without one. */
+  /** Returns a job size with more memory, or undefined if `maxMem` is unset or already reached. */
   #moreMemory(batch: CallBatch, jobs: BatchJobs): JobSize | undefined {
     const { options } = this.#definition;
     const had = this.#memoryOf(batch, jobs) ?? 0;
@@ -266,7 +280,8 @@ export class JobSender implements CallSender {
 
   #moreTime({ size }: CallBatch, jobs: BatchJobs, hadMs: number): JobSize | undefined {
     const { maxWalltime } = this.#definition.options;
-    // A site may grant less than was asked for. The request must grow all the same, or it would be repeated.
+    // A site may grant less time than requested. Double the larger of the two, or the same request would be
+    // repeated.
     const lastMs = Math.max(hadMs, 1_000 * (size?.walltimeS ?? 0));
     const ms = Math.min(2 * lastMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));
     return ms > lastMs ? { ...size, walltimeS: Math.ceil(ms / 1_000) } : undefined;
@@ -289,5 +304,5 @@ export class JobSender implements CallSender {
   }
 }
 
-/** A failed poll is repeated. */
+/** Ignores the error of a failed poll, since polling continues. */
 const noop = (): void => {};

@@ -1,33 +1,42 @@
 // Limits for the workers and batch jobs to which a map sends its calls.
 
 export const dispatchLimits = Object.freeze({
-  /** How long the idle local workers of a Python kernel stay, as loky's do. */
+  /** How long the idle local workers of a Python kernel are kept for reuse. This matches loky. */
   warmMs: 300_000,
   /** If the Python processes of a map take longer than this to end, its workers are closed instead of kept. */
   renewMs: 10_000,
-  /** Sizes of jobs into which calls with different needs are sorted. */
+  /** The maximum number of job sizes for calls with different needs. */
   jobSizes: 5,
-  /** How often the workers of a map are divided anew among its sizes of jobs. */
+  /** The interval for redistributing a map's workers among its job sizes. */
   shareWorkersMs: 1_000,
-  /** Jobs of one larger size for calls that were killed, unless the map says how many workers it has. */
+  /** The worker limit of each pool of larger jobs for killed calls, unless `nWorkers` is set. */
   largerJobs: 100,
-  /** A call has had all the time of its job if it began within this time plus this share of the limit. */
+  /**
+   * A call counts as having had its job's full walltime if it started within `jobStartMs` plus
+   * `jobStartShare` of the walltime.
+   */
   jobStartMs: 15_000,
   jobStartShare: 0.01,
-  /** The same share for a call that was cut off before, and the part of a job that counts as its end. */
+  /**
+   * Replaces `jobStartShare` for a call that was cut off before. Also the final fraction of the walltime in
+   * which a job is near its end.
+   */
   jobEdgeShare: 0.1,
-  /** From the third cut on, a job may also have taken this long to start its worker. */
+  /** Extra start-up time that is allowed for once a call is cut off for the third time. */
   slowStartMs: 120_000,
   /** A coordinator checks this often which calls are running at the end of their jobs. */
   jobEndPollMs: 5_000,
-  /** Between two questions whether a job that is past its end time has ended. */
+  /** The interval for checking whether a job that is past its end time has ended. */
   jobOverrunMs: 15_000,
-  /** Different warnings about programs that one map prints; the logs of calls have all. */
+  /** The maximum number of distinct program warnings that a map prints. The call logs contain all of them. */
   programWarnings: 10,
-  /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */
+  /**
+   * A cluster's slots are counted every `slotsMs`, or every `firstSlotsMs` while workers are absent or
+   * changing. The user is warned after `noWorkersMs` without a worker.
+   */
   slotsMs: 10_000,
   firstSlotsMs: 500,
   noWorkersMs: 3_000,
-  /** Bytes of what all calls share, with the function, that are worth a warning. */
+  /** The combined size of the function and its shared arguments that triggers a warning. */
   sharedToldBytes: 50_000_000,
 });

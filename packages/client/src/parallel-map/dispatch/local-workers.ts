@@ -16,9 +16,9 @@ let keepsWarm = false;
 let warm: LocalWorkers | undefined;
 
 /**
- * @internal From now on, the local workers of a Python map stay for a few idle minutes.
+ * @internal Makes later Python maps keep their idle local workers for a few minutes.
  *
- * @returns a function that ends them
+ * @returns a function that closes the kept workers
  */
 export function keepWorkersWarm(): () => Promise<void> {
   keepsWarm = true;
@@ -38,12 +38,13 @@ export class LocalWorkers {
     this.#key = key;
   }
 
-  /** Takes the warm workers if they suit, or else starts others, and no more than there are calls. */
+  /** Reuses the kept workers if their options match, or starts a new cluster. Starts at most one worker per call. */
   static async take(wish: ProvideOptions, signal: AbortSignal | undefined): Promise<LocalWorkers> {
     const options = localOptions(wish);
     const { calls = Number.POSITIVE_INFINITY } = wish.withoutJobs ?? wish;
     const wanted = Math.min(options.nWorkers ?? availableParallelism(), calls);
-    // A folder that was deleted and made again is another working directory.
+    // Include the folder's identity, since a folder that was deleted and recreated is a different working
+    // directory.
     const { ino, birthtimeMs } = statCached(".") ?? {};
     const key = JSON.stringify([options, process.cwd(), ino, birthtimeMs]);
     const found = warm;
@@ -70,9 +71,11 @@ export class LocalWorkers {
   }
 
   /**
-   * Ends the Python processes of the map, as closing would, and keeps the workers where that is wanted.
+   * Stops the map's Python processes. Keeps the workers if `keepWorkersWarm` was called, and closes them
+   * otherwise.
    *
-   * @param spare - what each worker is to start for the next map; undefined if the map made no call
+   * @param spare - the Python process that each worker should start for the next map; undefined if this map
+   *   ran no call
    */
   async release(spare?: SpareSpec): Promise<void> {
     const isClean = keepsWarm && (spare === undefined || (await this.#renew(spare)));

@@ -1,5 +1,5 @@
-// Finds the cluster of a map: the one that it is given, the current one, the one that runs the task in which
-// it is made, or one that is started for it.
+// Chooses the client for a map: the `client` option, the current client, a client of the cluster that runs
+// the calling task, or a client of a new cluster.
 import { existsSync } from "node:fs";
 import { givenFolder, runPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
@@ -28,11 +28,11 @@ interface MapClientOptions
     ComputeMapOptions,
     "client" | "signal" | "stopClient" | "setupTimeout" | "local" | "advice"
   > {
-  /** What a cluster is to be like that is started for the map. */
+  /** The options for a new cluster, if one has to be started. */
   readonly wish: ProvideOptions;
-  /** Undefined if the cluster is for other work than the calls. */
+  /** The map, or undefined if the cluster is needed for something other than its calls. */
   readonly definition?: MapDefinition | undefined;
-  /** From {@link startAhead}. */
+  /** Workers that {@link startAhead} has already started. */
   readonly started?: LocalWorkers | undefined;
 }
 
@@ -46,7 +46,10 @@ type OwnClient = ClientOrigin & {
   readonly workers?: LocalWorkers | undefined;
 };
 
-/** A JavaScript function may submit tasks of its own, and a cluster that stays may get larger maps. */
+/**
+ * Whether the map needs at most one worker per call. It may need more if a JavaScript function submits
+ * tasks, or if the cluster stays open for larger maps.
+ */
 function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
   const ranks = commandSpec(fn)?.ranks ?? options.ranks;
   const isProcess = pythonFacts(fn) !== undefined || commandSpec(fn) !== undefined;
@@ -54,8 +57,9 @@ function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
 }
 
 /**
- * Starts the local workers of a Python map while its function is checked and its folder is opened. That is
- * not done for an existing run, which may have no calls left. Errors show when the map asks for a cluster.
+ * Starts the local workers of a Python map while its function is checked and its folder is opened. Skips
+ * existing runs, which may have no calls left. Errors are ignored here, and recur when the map requests a
+ * cluster.
  */
 export async function startAhead(
   definition: MapDefinition,
@@ -76,11 +80,11 @@ export async function startAhead(
 }
 
 /**
- * Has `use` work with a client, and ends what was started for it.
+ * Calls `use` with a client, and afterwards closes the client or keeps it, as `stopClient` specifies.
  *
- * @param use - `origin` says in words whose client it is, and `isOwn` whether its cluster was started
- *   for the map; `leave` ends what was started before `use` is through
- * @throws NoClusterError, ConnectError if no cluster can be had
+ * @param use - `origin` describes the client for messages, `isOwn` is set if its cluster was started for
+ *   the map, and `leave` releases the client early
+ * @throws NoClusterError, ConnectError if no cluster is available
  */
 export async function withClient<T>(
   options: MapClientOptions,
@@ -124,7 +128,10 @@ function originOf({ client }: MapClientOptions): string {
   return isInTask() ? "the cluster that runs this task" : "the current client";
 }
 
-/** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
+/**
+ * Creates a client for one map. Inside a task it connects to the task's cluster; otherwise it starts a
+ * cluster that closes with the client.
+ */
 export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
   const { wish, signal, setupTimeout, local, definition, started } = options;
   if (isInTask() && !local) {
@@ -159,7 +166,10 @@ export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
 
 let hasWarnedOfAllocation = false;
 
-/** Before the cluster starts, since its jobs may wait for the very nodes that the allocation holds. */
+/**
+ * Warns that the current allocation will be left idle. Called before the cluster starts, since its jobs may
+ * wait for the allocation's own nodes.
+ */
 function warnOfIdleAllocation(options: MapClientOptions): void {
   const { allocation, kept, isQuiet } = options.wish;
   if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;

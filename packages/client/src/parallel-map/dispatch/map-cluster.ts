@@ -1,5 +1,5 @@
-// The task that makes the calls of a map, which is the same on every cluster, and the sender that runs it in
-// this very process instead.
+// Builds the task that runs a map's calls on any cluster. Also defines the `CallSender` interface and
+// `LocalSender`, which runs the task in this process.
 
 import { randomInt, randomUUID } from "node:crypto";
 import {
@@ -61,66 +61,75 @@ import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
 
-/** Has calls made that the core of a map orders. */
+/** Executes the tasks that the map core creates. */
 export interface CallSender {
-  /** @param ownArgsOf - the own values of a call */
+  /** @param ownArgsOf - returns the per-call arguments at a position */
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void;
   cancel(taskIds: readonly TaskId[]): void;
-  /** If there is a scheduler to tell. */
+  /** Reports the remaining work. Absent if the sender has no scheduler. */
   tellRemaining?(remaining: RemainingTasks): void;
-  /** Some tasks were given up before they told how they ended: their calls may go on. */
+  /** Whether tasks were cancelled before they reported an outcome, so that their calls may still be running. */
   readonly hasGivenUp: boolean;
-  /** Gives up what has not ended. */
+  /** Cancels all unfinished tasks. */
   close(): void | Promise<void>;
 }
 
-/** Whom a sender tells. */
+/** Receives notifications from a `CallSender`. */
 export interface SenderListener {
-  /** For the core: that calls were sent, and how tasks ended. */
+  /** Receives events for the core, such as the outcomes of tasks. */
   onEvent(event: MapEvent): void;
-  /** What a call wrote, if that is to be shown. */
+  /** Receives the output of a call, if it should be shown. */
   onLog(index: number, text: string): void;
-  /** Something that makes the result of a program doubtful. It has been printed. */
+  /** Receives a warning about a program's result. The warning has already been printed. */
   onWarning(text: string): void;
-  /** Nothing can be sent any more: the function itself cannot, or the client is closed. */
+  /**
+   * Called if no more tasks can be sent, for example because the function cannot be serialized or the
+   * client is closed.
+   */
   onFatal(error: unknown): void;
-  /** There is nobody to make calls as yet: no worker at all (null), or none of that language. */
+  /** Called if there is no worker of the given language yet. `language` is null if there is no worker at all. */
   onMissing(language: "Python" | "JavaScript" | null): void;
 }
 
-/** What is sent for the calls of a map. */
+/** Everything that a sender needs to submit the calls of a map. */
 export interface MapTask {
-  /** Gets the calls of the task, then the shared values. */
+  /** The function that runs on a worker. It receives the task's calls, followed by the shared arguments. */
   readonly task: (sent: SentCalls, ...shared: never[]) => Promise<CallsReport>;
   readonly shared: readonly unknown[];
-  /** Knows what functions had captured when the run was asked for. */
+  /** The values that functions had captured when the session was requested. */
   readonly snapshot: Snapshot | undefined;
-  /** Of a JavaScript function: the texts of its modules as they were submitted. */
+  /** The source of a JavaScript function's modules at submission. */
   readonly stored: StoredModules | undefined;
-  /** Of a program, where its calls wait for an edit to be undone. */
+  /** The scripts of a command. If one is edited, calls wait for the edit to be undone. */
   readonly scripts: SubmittedScripts | undefined;
-  /** The calls are made by Dask's workers: the task stores what they give. */
+  /** Set if Dask's workers run the calls. `task` then only stores their results. */
   readonly python: PythonCallsOfMap | undefined;
-  /** What the keys of this run begin with, and of no other. */
+  /** The prefix of the task keys, unique to this run. */
   readonly prefix: string;
-  /** Ends the keys of tasks with several calls: the next coordinator puts other calls together. */
+  /**
+   * A suffix for the keys of multi-call tasks. It differs between coordinators, since each batches the
+   * calls differently.
+   */
   readonly batchMark: string;
-  /** The `taskId` of the call at a position of the inputs. */
+  /** Returns the number (`taskId`) of the call at a position. */
   readonly idOf: (index: number) => number;
   readonly options: TaskOptions;
-  /** Where calls differ in them: what a call is promised, and what its task asks for in place of `options`. */
+  /**
+   * Set if calls differ in their needs. `limitsOf` returns a call's limits, and `optionsOf` its overrides
+   * of `options`.
+   */
   readonly limitsOf?: ((index: number) => SentCalls["limits"]) | undefined;
   readonly optionsOf?: ((index: number) => TaskOptions) | undefined;
 }
 
-/** What is called in Python, and with what. */
+/** The Python function that Dask's workers call, and its arguments. */
 export interface PythonCallsOfMap {
   readonly fn: AnyFunction;
   readonly layout: CallLayout;
   readonly shared: readonly unknown[];
   /** The files that a call is declared to make. */
   readonly productsOf: (id: number, args: readonly unknown[]) => readonly FilePattern[] | undefined;
-  /** What the keys of these calls begin with. */
+  /** The prefix of the keys of the Python tasks. */
   readonly prefix: string;
 }
 
@@ -133,7 +142,7 @@ interface ResultPlace {
   readonly files: Pick<SessionFiles, "record" | "rules" | "sources">;
 }
 
-/** The task carries the function, so that workers load it once. */
+/** Builds the task of a map. The user's function is bound into the task, so that workers load it only once. */
 export async function taskOfMap(
   definition: MapDefinition,
   folder: ResultPlace | undefined,
@@ -153,7 +162,8 @@ export async function taskOfMap(
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
-  // A command has its own folder. A function needs a process to change it, since threads share theirs.
+  // A command sets its own working directory. A function needs a separate process for that, since threads
+  // share one.
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
   const share = shareOf(definition);
@@ -175,11 +185,11 @@ export async function taskOfMap(
     folder === undefined
       ? returnResults.bind(null, { ...job, layout, returns: output !== "none" })
       : writeResults.bind(null, { ...job, ...folder.job });
-  // Warnings, errors and logs of workers name it.
+  // Workers use this name in warnings, errors and logs.
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
   const { shared, snapshot } = inputs;
-  // Never by content: two runs of one map are two runs, and a random function differs each time.
-  // All coordinators of a detached run use the same keys, so that workers go on with the calls that they run.
+  // Keys are not content hashes: each run must compute its own results, since the function may be random.
+  // All coordinators of a detached run use the same keys, so that workers can continue their running calls.
   const prefix = mapKeyPrefix(
     name,
     (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
@@ -205,7 +215,8 @@ export async function taskOfMap(
     files &&
     fillPatterns(files.makes, { inputs: args, facts: callFacts(context, id), folder: cwd });
   const python = { fn: given, layout: inputs.layout, shared, prefix, productsOf };
-  // The scheduler learns durations by name, and storing takes another time than calling.
+  // Use a separate prefix: the scheduler estimates durations by prefix, and storing and calling take
+  // different times.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
 
@@ -226,7 +237,10 @@ function contextOf(
   };
 }
 
-/** What a task of our workers calls. By now the option `python` is the path of the interpreter. */
+/**
+ * Returns the function that a task calls on acme workers. The `python` option has already been resolved to
+ * a path.
+ */
 async function calledOf(
   definition: MapDefinition,
   folder: ResultPlace | undefined,
@@ -238,7 +252,7 @@ async function calledOf(
   return jobInProcess(definition, options.python as string, folder?.files.sources);
 }
 
-/** Options of tasks among those of a map; it tries calls again by itself. */
+/** Extracts the task options from the map's options. Retries are left out, since the map handles them itself. */
 function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOptions {
   const { priority, workers, allowOtherWorkers, ranks, maxDurationMs } = options;
   const executor = options.executor ?? (needsProcess ? "process" : undefined);
@@ -246,11 +260,14 @@ function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOpt
   return { ...placed, executor, maxDurationMs, ...taskNeeds(options) };
 }
 
-/** Calls with GPUs of their own may run on one worker. Native code in its threads would see them all. */
+/**
+ * Whether calls with different GPUs may share a worker. They then need processes, since native code in a
+ * thread sees all GPUs.
+ */
 const sharesGpus = ({ inputs: { requests }, options }: MapDefinition): boolean =>
   differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskNeeds(options).resources?.GPU);
 
-/** Undefined: the calls keep the variables of their slot. */
+/** Returns the threads and GPUs of each call, or undefined if calls keep the environment variables of their slot. */
 export function shareOf({ fn, options }: MapDefinition): CallShare | undefined {
   const { cpusPerCall: cpus } = options;
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
@@ -268,9 +285,9 @@ function limitsOfCall(definition: MapDefinition, index: number): SentCalls["limi
   return { timeLimitMs, share: { threads, gpus, isExact: true } };
 }
 
-/** A call that is done, as it goes through the core. */
+/** The payload that the core carries for a successful call. */
 export interface DoneCall {
-  /** The value, or what is on disk of it. */
+  /** The return value, or a description of the stored result. */
   readonly value: unknown;
   readonly durationMs?: number;
   readonly where?: CallLocation;
@@ -280,7 +297,10 @@ export interface DoneCall {
 /** A call that failed: its error, and where it ran as far as is known. */
 export type FailedCall = Omit<MapFailure, "index" | "args" | "attempts">;
 
-/** How the calls of a task ended that came back. One whose value cannot be opened here has failed. */
+/**
+ * Converts a task's report into one `CallEnd` per call. A call fails if its result cannot be decoded in
+ * this process.
+ */
 export async function callEnds(
   indexes: readonly number[],
   report: CallsReport,
@@ -293,7 +313,7 @@ export async function callEnds(
   const values = [...report.values];
   for (const { at, frames } of report.encoded) {
     try {
-      // A class or a function in it may need a module that this process has not loaded yet.
+      // Decoding is asynchronous if a class or function in the value needs a module that is not loaded yet.
       const value = decodeValue(frames);
       values[at] = isPromise(value) ? await value : value;
     } catch (error) {
@@ -318,7 +338,7 @@ export async function callEnds(
   });
 }
 
-/** For the core: one call at a time, each once, and read no sooner than it is made. */
+/** The core's rules for running in this process: one call at a time, with each input read just before its call. */
 export const localRules = {
   maxInFlight: 1,
   parallelism: 1,
@@ -358,7 +378,7 @@ export class LocalSender implements CallSender {
     if (this.#wanted.delete(taskId)) this.#listener.onEvent({ type: "task-ended", taskId, ends });
   }
 
-  /** What runs cannot be stopped from here, but nobody hears of it. */
+  /** Discards the results of these tasks. A running call cannot be stopped. */
   cancel(taskIds: readonly TaskId[]): void {
     for (const taskId of taskIds) this.#wanted.delete(taskId);
   }

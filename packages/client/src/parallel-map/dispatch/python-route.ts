@@ -1,5 +1,5 @@
-// Where the calls of a Python function are made: in Python processes of our own workers, or on Dask's
-// workers. Gives the function that a task calls in each case.
+// Decides whether a Python function runs in Python processes started by acme workers or on Dask's workers,
+// and builds the function that a task calls in each case.
 
 import { randomUUID } from "node:crypto";
 import {
@@ -37,11 +37,11 @@ import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
 type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHere">;
 
 /**
- * The interpreter that our workers start for a map. Also finds the modules that its function imports.
+ * Finds the interpreter that acme workers start for a map, and the modules that the function imports.
  *
- * @returns undefined for a function that is not Python's, or whose calls go to Dask's workers
- * @throws ArgumentError if there is no such interpreter, the file cannot define the function, or
- *   that does not take the inputs
+ * @returns undefined if the function is not a Python function, or if it runs on Dask's workers
+ * @throws ArgumentError if the interpreter is missing, the file does not define the function, or the
+ *   function does not accept the inputs
  */
 export async function interpreterOf(definition: PythonMap): Promise<string | undefined> {
   const facts = pythonFacts(definition.fn);
@@ -50,7 +50,7 @@ export async function interpreterOf(definition: PythonMap): Promise<string | und
   try {
     return await checkedInterpreter(definition, facts);
   } finally {
-    // A plan needs them also where the calls are made elsewhere, or none is left.
+    // A plan needs the modules even if the calls run on Dask's workers or no calls are left.
     if (!modulesOf.has(facts.target)) await findModules(facts, definition.cwd ?? process.cwd());
   }
 }
@@ -66,7 +66,8 @@ async function checkedInterpreter(definition: PythonMap, facts: PythonFacts) {
     );
   }
   const mayBeElsewhere = !isHere && options.client !== undefined;
-  // A prologue may set PYTHONPATH; so may the configured one, for programs and for resumed runs.
+  // The module may be importable only in jobs, since a prologue can set PYTHONPATH. For API callers and
+  // resumed runs, that includes the prologue in the configuration.
   const isTyped = options.advice === "shell" && definition.cwd === undefined;
   const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
   const isStored = runsStoredModules(definition);
@@ -89,7 +90,10 @@ export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" |
   );
 }
 
-/** On a cluster that is there, unless it is the current one and known to be without Dask's workers. */
+/**
+ * Whether the calls go to Dask's workers. They do on any existing cluster, except when it is the current
+ * client's and is known to have no Dask workers.
+ */
 async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean> {
   const current = local ? undefined : currentClient();
   if (client !== undefined || current === undefined) {
@@ -100,7 +104,7 @@ async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean
   return Object.values(workers).some(({ lang }) => lang !== "js");
 }
 
-/** How Python gives the results of a map. */
+/** Returns the form in which Python should return the results of a map. */
 function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
   const { output = "files" } = options;
   if (output === "none") return "nothing";
@@ -109,9 +113,9 @@ function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
 }
 
 /**
- * What a task calls to have the function called in a Python process of its own.
+ * Returns the parts of a `CallJob` that run the function in a separate Python process.
  *
- * @param sources - the user's modules as the run has stored them; default: as they are now
+ * @param sources - the user's modules as stored in the run; by default, the current files
  */
 export function jobInProcess(
   definition: Pick<MapDefinition, "fn" | "options" | "cwd">,
@@ -126,7 +130,7 @@ export function jobInProcess(
   };
 }
 
-/** The function of a map as a Python process loads it. */
+/** Builds the spec from which a Python process loads the map's function. */
 export function pythonSpecOf(
   { fn, options, cwd = process.cwd() }: Pick<MapDefinition, "fn" | "options" | "cwd">,
   executable: string,
@@ -154,7 +158,7 @@ export function pythonSpecOf(
   };
 }
 
-/** A module that cannot be decoded is left to Python, which says why if it is ever imported. */
+/** Decodes module sources. Undecodable modules are skipped; Python reports the error if they are imported. */
 function textsOf(modules: readonly Source[]): Record<string, string> {
   const decoded = modules.flatMap(({ path, bytes }) =>
     orElse(() => [[path, decodePython(Buffer.from(bytes), path)] as const], []),
@@ -162,20 +166,21 @@ function textsOf(modules: readonly Source[]): Record<string, string> {
   return Object.fromEntries(decoded);
 }
 
-/** The job of a map whose calls give what they get: the value that one of Dask's workers made. */
+/** The `CallJob` fields for storing results that Dask's workers have computed. Its function returns its argument. */
 export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
   python: "dask",
   fn: (value: unknown) => value,
   calls: { ownCount: 1, arguments: [{ from: "own", at: 0 }] },
 };
 
-/** What Dask's workers call. */
+/** Returns the function that Dask's workers call. */
 export function functionOnDask({ fn, options }: MapDefinition, context: ContextRules): AnyFunction {
   const { name, logs, logPacks, isShown } = context;
   const shown = isShown ? callLimits.logShownChars : 0;
   const rules: PythonCallRules = {
     name,
-    // Python writes no packs: the log comes with the result, and is appended by whoever stores that.
+    // Python does not write packs. The log is returned with the result, and the task that stores the result
+    // appends it.
     logs: logPacks ? null : logs,
     bytes: callLimits.logBytes,
     tail: callLimits.logTailChars,
@@ -185,7 +190,7 @@ export function functionOnDask({ fn, options }: MapDefinition, context: ContextR
   return calledByMap(fn, rules);
 }
 
-/** A value as the program gets it: what has no form here is a handle. */
+/** Converts a Python result to a JavaScript value. Objects without a JavaScript equivalent become handles. */
 export const pythonValue = ([kind, value]: PythonResult): unknown =>
   kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;
 

@@ -1,5 +1,5 @@
-// Tells the user when a script of a running program is edited, and stops the run if it stays so.
-// The calls do not depend on this: they look at the scripts themselves, and wait, on their workers.
+// Warns the user when a script of a running command is edited, and stops the run if the edit is not undone.
+// The calls check the scripts independently and wait on their workers.
 import { resolve } from "node:path";
 import { readDeclared, ScriptWatch, type SubmittedScripts, scriptLimits } from "@acme/calls";
 import { commandSpec } from "../../command/command.js";
@@ -8,7 +8,11 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { shownPath } from "../rerun/call-files.js";
 import type { SessionFiles } from "../session/session-files.js";
 
-/** Undefined if there are none to watch. @throws ArgumentError */
+/**
+ * Returns the scripts to watch, or undefined if there are none.
+ *
+ * @throws ArgumentError
+ */
 export function submittedScripts(
   { fn, options, isHere, cwd = process.cwd() }: MapDefinition,
   { record }: Pick<SessionFiles, "record">,
@@ -28,13 +32,13 @@ function waitMs(): number {
 }
 
 interface EditListener {
-  /** Calls wait from now on, for that reason; undefined: they go on. */
+  /** Called with the reason when calls start to wait, and with undefined when they continue. */
   onWaiting(text: string | undefined): void;
-  /** That script has differed for too long. */
+  /** Called when the edit to this script was not undone in time. */
   onTimeUp(path: string): void;
 }
 
-/** @returns what ends the watch */
+/** Polls the scripts for edits. Returns a function that stops polling. */
 export function watchEdits(submitted: SubmittedScripts, listener: EditListener): () => void {
   const watch = new ScriptWatch(submitted);
   let sinceMs: number | undefined;

@@ -1,5 +1,5 @@
-// Sorts calls of different sizes into a few sizes of jobs, and shares a limited number of workers among
-// those. Pure: it knows neither clusters nor options.
+// Groups calls with different resource needs into a few job sizes, and divides a limited number of workers
+// among those sizes.
 import { counted, sizeText } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import {
@@ -14,7 +14,7 @@ const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
 
 /** Calls that run in the same jobs. */
 export interface SizeClass {
-  /** The most that any of them needs of each resource that differs between calls. */
+  /** The largest request among these calls, for each resource that differs between calls. */
   readonly request: CallRequest;
   readonly indexes: readonly number[];
 }
@@ -30,8 +30,8 @@ export function largestOf(requests: CallRequests, indexes: readonly number[]): C
 }
 
 /**
- * Calls within a factor of two share a size. Then the sizes whose union leaves least unused are merged, until
- * few are left. The same requests always give the same classes, smallest first.
+ * Groups calls whose requests round up to the same power of two. Then merges the pair of classes that
+ * wastes the least, until at most `jobSizes` remain. The result is deterministic and sorted smallest first.
  */
 export function sizeClasses(requests: CallRequests, count: number): SizeClass[] {
   const alike = new Map<string, number[]>();
@@ -61,7 +61,10 @@ function covering(a: CallRequest, b: CallRequest): CallRequest {
   return Object.fromEntries(names.map((name) => [name, Math.max(a[name] ?? 0, b[name] ?? 0)]));
 }
 
-/** What is unused is measured in shares of the largest request, so that resources can be added. */
+/**
+ * Returns the two classes whose merger wastes the least. Waste is a fraction of the largest request, so
+ * that different resources can be summed.
+ */
 function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [SizeClass, SizeClass] {
   const measured = classes.map((one) => {
     const shares = sizeNames.map((name) => (one.request[name] ?? 0) / (largest[name] || 1));
@@ -70,7 +73,7 @@ function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [Siz
   let best = { pair: classes.slice(0, 2), cost: Number.POSITIVE_INFINITY };
   for (const [at, a] of measured.entries()) {
     for (const b of measured.slice(at + 1)) {
-      // A call without a GPU never holds one, nor waits for a node that has one.
+      // A call that needs no GPU must not occupy a GPU or wait for a GPU node.
       if (a.hasGpus !== b.hasGpus) continue;
       const cost = a.shares.reduce((sum, share, k) => {
         const more = share - (b.shares[k] as number);
@@ -82,11 +85,11 @@ function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [Siz
   return best.pair as [SizeClass, SizeClass];
 }
 
-/** In words, the calls that need the most of each resource: `row 4 (64 GB) and row 2 (8 CPUs)`. */
+/** Describes the calls that need the most of each resource, as in `row 4 (64 GB) and row 2 (8 CPUs)`. */
 export function neededBy(requests: CallRequests, indexes: readonly number[]): string {
   const largest = largestOf(requests, indexes);
   const amounts = new Map<string, string[]>();
-  // An amount that every call needs tells none of them apart.
+  // Prefer the resources in which calls differ.
   const telling = sizeNames.filter((name) =>
     requests[name]?.values.some((value) => value < (largest[name] as number)),
   );
@@ -102,12 +105,12 @@ export function neededBy(requests: CallRequests, indexes: readonly number[]): st
 }
 
 /**
- * Divides workers among sizes of jobs. Each size with calls gets one first, as far as they go; the rest follow
- * the numbers of calls.
+ * Divides workers among job sizes. Each size with calls first gets one worker, if there are enough. The
+ * rest are divided in proportion to the calls.
  *
- * @param calls - left in each size; an earlier size wins a tie
- * @param held - the workers that each has. It keeps those that it has calls for, since a new job waits in the
- *   queue again, unless another size would have none.
+ * @param calls - the remaining calls of each size; an earlier size wins a tie
+ * @param held - the current workers of each size. Since a new job would have to queue, a size keeps the
+ *   workers that it has calls for, unless that leaves another size with none.
  */
 export function shareWorkers(
   total: number,
@@ -132,16 +135,16 @@ export function shareWorkers(
   return shares;
 }
 
-/** The cluster of one size of job at a moment. */
+/** The current load of the cluster for one job size. */
 export interface PoolLoad {
   readonly calls: number;
-  /** Queued, running or leaving. */
+  /** The number of workers that are queued, running or shutting down. */
   readonly workers: number;
-  /** The most workers that it has been allowed. */
+  /** The cluster's current worker limit. */
   readonly limit: number;
 }
 
-/** The next limit of each cluster. One grows only by workers that the others neither have nor may ask for. */
+/** Returns the new worker limit of each cluster. A limit grows only after other clusters have freed those workers. */
 export function nextLimits(total: number, loads: readonly PoolLoad[]): number[] {
   const calls = loads.map((one) => one.calls);
   const held = loads.map((one) => one.workers);

@@ -1,6 +1,5 @@
-// Sends the tasks of one map and tells how each ended, and why one gave nothing; counts the slots that
-// there are for them. Packs the function once for the whole map, and holds nothing of a task that is
-// over. It does not know what the values are.
+// Submits the tasks of a map to a scheduler, reports their results and failures, and tracks the cluster's
+// slots. The function is serialized once per map, and finished tasks are released.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type CallsReport, reportIn, type SentCalls } from "@acme/calls";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
@@ -52,15 +51,15 @@ export class TaskSender implements CallSender {
   readonly #listener: SenderListener;
   readonly #faults: TaskFaults;
   readonly #over = new AbortController();
-  /** All tasks see the captured values of one moment. */
+  /** Caches the serialized function, so that all tasks see the same captured values. */
   readonly #templates: TemplateCache = new Map();
-  /** Undefined while a task is being packed. */
+  /** The unfinished tasks. The value is undefined while a task is being serialized. */
   readonly #records = new Map<TaskId, SentTask | undefined>();
   #sentCount = 0;
-  /** The last task that ended stays while there is no other, so that the scheduler keeps their template. */
+  /** The last finished task, held while no other task exists so that the scheduler keeps the shared template. */
   #kept: FutureRecord | undefined;
   #hasToldRemaining = false;
-  /** Without the numbers of calls, so that a thousand equal ones are one line. */
+  /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */
   readonly #warnings = new Set<string>();
 
   constructor(client: Client, task: MapTask, listener: SenderListener) {
@@ -73,7 +72,6 @@ export class TaskSender implements CallSender {
     void lookForTeams(client.session, task.options.ranks);
   }
 
-  /** @param ownArgsOf - the own values of a call */
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
     const own = (batch: CallBatch) => ownOptions(this.#task, batch);
     for (const alike of groupBy(batches, (batch) => JSON.stringify(own(batch))).values()) {
@@ -104,7 +102,7 @@ export class TaskSender implements CallSender {
     session.say({ op: "remaining-tasks", tasks, slots, ...work });
   }
 
-  /** Lets go of the last result, which would keep the last worker of a cluster from leaving. */
+  /** Releases the last finished task, whose result would prevent the cluster's last worker from retiring. */
   rest(): void {
     this.#keep(undefined);
   }
@@ -141,7 +139,8 @@ export class TaskSender implements CallSender {
     this.#session.assertOpen();
     this.#warnOfSize(template);
     this.#tellSize(batches, packedArgs);
-    // Where the calls run was the user's choice; their results are stored anywhere.
+    // The user's placement options apply to the Python calls. The tasks that store their results may run
+    // anywhere.
     const placed = python === undefined ? options : { priority: options.priority };
     const packed = { batches, template, packedArgs, before: before?.tasks, options: placed };
     this.#post(
@@ -188,7 +187,7 @@ export class TaskSender implements CallSender {
     };
     const failed = (error: Error) => {
       const report = reportIn(error);
-      // The scheduler has what ran, and may have refused or forgotten what did not.
+      // Only a task that ran is certain to be on the scheduler. Others may have been rejected or forgotten.
       if (!this.#forget(taskId, report !== undefined)) return;
       if (report !== undefined) return ended(report);
       const type = this.#isForgotten(error, connection) ? "task-forgotten" : "task-failed";
@@ -225,14 +224,17 @@ export class TaskSender implements CallSender {
     { taskId, indexes }: Pick<CallBatch, "taskId" | "indexes">,
     error: Error,
   ): Promise<void> {
-    // Once the client is closed every failure is only that.
+    // If the client is closed, that is the cause of the failure, and it ends the whole map.
     if (!this.#session.isOpen) throw error;
     const shown = error instanceof PythonException ? error.output?.shown : undefined;
     if (shown) this.#listener.onLog(indexes[0] as number, shown);
     this.#listener.onEvent({ type, taskId, fault: await this.#faults.of(error) });
   }
 
-  /** Its calls are not at fault. Of a task that needs others, a new scheduler may miss those alone. */
+  /**
+   * Whether the task was lost through no fault of its calls. A restarted scheduler may lack the task or
+   * just its dependencies.
+   */
   #isForgotten(error: Error, connection: number): boolean {
     if (errorCodeOf(error) === "CALL_INTERRUPTED") return true;
     if (!(error instanceof CancelledError)) return false;
@@ -241,8 +243,10 @@ export class TaskSender implements CallSender {
   }
 
   /**
-   * @param hasRun - so the scheduler has the task, and its template
-   * @returns false if it was forgotten before
+   * Stops tracking a task.
+   *
+   * @param hasRun - whether the task ran, which proves that the scheduler has it and its template
+   * @returns false if the task was no longer tracked
    */
   #forget(taskId: TaskId, hasRun: boolean): boolean {
     if (!this.#records.has(taskId)) return false;
@@ -261,7 +265,7 @@ export class TaskSender implements CallSender {
     this.#kept = record;
   }
 
-  /** It goes to the scheduler once, but to every worker from there. */
+  /** Warns about large shared arguments, which the scheduler forwards to every worker. */
   #warnOfSize(template: PackedTemplate): void {
     const bytes = packedBytes(template);
     if (bytes < dispatchLimits.sharedToldBytes) return;
@@ -283,7 +287,7 @@ export class TaskSender implements CallSender {
 /** A task that the scheduler has, until it is released. */
 interface SentTask {
   readonly record: FutureRecord;
-  /** Over which it was sent, as counted by the session. */
+  /** The value of `connectionChanges` when the task was sent. */
   readonly connection: number;
 }
 
@@ -295,7 +299,7 @@ interface PackedBatches {
   readonly options: TaskOptions;
 }
 
-/** Unique for each call of a run and each of its attempts. */
+/** Returns a task's key, which is unique to its calls and attempt within the run. */
 export function keyOf(
   { prefix, batchMark, idOf }: MapTask,
   { indexes, attempt }: CallBatch,
@@ -306,15 +310,18 @@ export function keyOf(
   );
 }
 
-/** What a task asks for in place of what all tasks of its map do. */
+/** Returns the options in which this task differs from the other tasks of its map. */
 function ownOptions({ optionsOf }: MapTask, { indexes, memoryBytes }: CallBatch): TaskOptions {
   return { ...optionsOf?.(indexes[0] as number), ...(memoryBytes !== null && { memoryBytes }) };
 }
 
 interface PythonTasks {
-  /** Tasks of Python's, to be posted before those that need them. */
+  /** The Python tasks, which must be submitted before the tasks that store their results. */
   readonly tasks: TaskBatch;
-  /** What stands for the values of a call in the task of the map. */
+  /**
+   * Returns a call's arguments for the storing task: a reference to the Python result, and the declared
+   * output files.
+   */
   readonly ownArgsOf: (batch: CallBatch, index: number) => OwnArgs;
 }
 
@@ -358,8 +365,8 @@ async function packPythonCalls(
 }
 
 /**
- * Counts the slots of a cluster while a map runs, so that the right amount is sent: clusters grow while
- * calls wait, and shrink. Says once if there is nobody to make the calls.
+ * Polls the number of slots while a map runs, since the cluster may grow or shrink and the core sends tasks
+ * accordingly. Reports once if no worker can run the calls.
  */
 async function watchSlots(
   client: Client,
@@ -382,13 +389,14 @@ async function watchSlots(
       missing = await whoIsMissing(client, isPython, isEmpty);
       if (signal.aborted) return;
       if (missing !== undefined) onMissing(missing);
-      // What the scheduler says of workers of another language the map has said already.
+      // Suppress the scheduler's warning about the missing language, since the map has just printed its
+      // own.
       if (missing) session.mapsThatWait += 1;
     }
     if (threads !== null) {
       onEvent({ type: "slots", count: threads.reduce((sum, one) => sum + one, 0) });
     }
-    // Workers seldom come alone.
+    // Poll again soon after a change, since workers usually join in groups.
     waitMs = isEmpty || threads?.length !== workers ? firstSlotsMs : Math.min(2 * waitMs, slotsMs);
     workers = threads?.length;
     await sleep(waitMs, undefined, { ref: false, signal }).catch(() => {});
@@ -396,10 +404,10 @@ async function watchSlots(
   if (missing) session.mapsThatWait -= 1;
 }
 
-/** Whom calls wait for: for any worker (null), for nobody (undefined). */
+/** The language of the missing workers. Null if there are no workers at all, and undefined if none are missing. */
 type Missing = "Python" | "JavaScript" | null | undefined;
 
-/** What Python gives is stored by workers of ours. */
+/** Finds which workers are missing. A Python map also needs JavaScript workers, which store its results. */
 async function whoIsMissing(client: Client, isPython: boolean, isEmpty: boolean): Promise<Missing> {
   if (isPython && isEmpty) return "Python";
   if (isPython) return (await threadsOf(client, "js"))?.length === 0 ? "JavaScript" : undefined;
@@ -407,7 +415,7 @@ async function whoIsMissing(client: Client, isPython: boolean, isEmpty: boolean)
   return (await threadsOf(client, "py"))?.length === 0 ? null : "JavaScript";
 }
 
-/** Of each worker of a language; null: the scheduler cannot be asked just now. */
+/** Returns the thread count of each worker of a language, or null if the scheduler is unreachable. */
 async function threadsOf(client: Client, lang: "py" | "js"): Promise<number[] | null> {
   const { session } = client;
   try {
@@ -421,14 +429,14 @@ async function threadsOf(client: Client, lang: "py" | "js"): Promise<number[] | 
 }
 
 export function faultOf(error: Error, worker = ""): Fault {
-  // `10.0.0.7` of `tls://10.0.0.7:40001`.
+  // Extracts `10.0.0.7` from `tls://10.0.0.7:40001`.
   const host = /^\w+:\/\/(.+):\d+$/.exec(worker)?.[1] ?? "";
   const logTail = error instanceof PythonException ? (error.output?.tail ?? "") : "";
   const payload: FailedCall = { error, worker, host, jobId: "", logTail };
   return { code: errorCodeOf(error), death: null, memory: null, payload };
 }
 
-/** Finds out why tasks gave nothing; asks for the memory of workers where that matters. */
+/** Converts task errors into faults, adding the workers' memory limits if the task may have run out of memory. */
 export class TaskFaults {
   readonly #client: Client;
   #asking: Promise<ReadonlyMap<string, number>> | undefined;
@@ -445,15 +453,16 @@ export class TaskFaults {
   }
 
   async #memoryOf({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {
-    // What fails together asks together.
+    // Tasks that fail at the same time share one request.
     this.#asking ??= memoryLimits(this.#client).finally(() => {
       this.#asking = undefined;
     });
-    // A scheduler that is gone just then is no reason to give the map up.
+    // A briefly unreachable scheduler must not fail the map.
     const limits = await this.#asking.catch(() => null);
     if (limits === null) return null;
     const all = [...limits.values()];
-    // The one that died is often gone; at least it had what the smallest of the others has.
+    // The dead worker is often no longer listed. Assume that it had as much memory as the smallest
+    // remaining worker.
     const smallest = all.length === 0 ? 0 : Math.min(...all);
     const workerBytes = memoryLimitBytes ?? limits.get(lastWorker) ?? smallest;
     return { workerBytes, largestBytes: Math.max(0, ...all) };

@@ -5,12 +5,12 @@ import type { RunJob } from "../../kept-cluster.js";
 import type { JobTime } from "../../target.js";
 import { dispatchLimits } from "./limits.js";
 
-/** A call that is running at the end of its job. Those saved by earlier releases lack `job`, `endMs` and `count`. */
+/** A call that is running at the end of its job. Records from earlier releases lack `job`, `endMs` and `count`. */
 export interface TimeLimitCut extends JobTime {
   readonly worker: string;
   /** In how many jobs the call has run until the end, including this one. */
   readonly count: number;
-  /** No job of this size could give it more time. */
+  /** True if no job of this size could give the call more time. */
   readonly isFinal: boolean;
 }
 
@@ -18,9 +18,9 @@ export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolea
   nowMs >= endMs - dispatchLimits.jobStartMs - dispatchLimits.jobEdgeShare * walltimeMs;
 
 /**
- * What has become of a call that has no result and was last seen near the end of its job.
+ * Determines what happened to a call that has no result and was last seen near the end of its job.
  *
- * @param job - undefined if the queue has forgotten it
+ * @param job - undefined if the batch system no longer lists the job
  */
 export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
   if (job === undefined || job.mayHaveTimedOut) return "timed-out";
@@ -29,10 +29,11 @@ export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "inte
 }
 
 /**
- * A call that began late in its job may well fit into the next one, as it would in a job array. Each further
- * cut allows a later start, so that a call is not tried for ever where jobs are slow to start.
+ * Decides whether a call that was cut off needs a longer job. A call that started late may fit into a fresh
+ * job, as it would in a job array. Each further cut tolerates a later start, so that a call is not retried
+ * forever where jobs start slowly.
  *
- * @param earlier - what was last found for the same call
+ * @param earlier - the previous finding for the same call
  */
 export function judgeCut(
   earlier: TimeLimitCut | undefined,

@@ -1,5 +1,5 @@
-// Recognizes that the folder of a run has no room, which no retry and no other call can get around.
-// Does not know how a run is stopped.
+// Detects that the run folder is out of space. This stops the whole run, since retries and other calls
+// would fail too.
 
 import { sep } from "node:path";
 import { AcmeError } from "@acme/protocol";
@@ -39,8 +39,8 @@ interface WriteFailure {
 }
 
 /**
- * The error for the whole run, if a call has failed because its result did not fit. What a function itself
- * cannot write elsewhere, such as on the disk of one node, is a failure of that call alone.
+ * Returns a `DiskFullError` if a call failed because its result did not fit in the run folder. A full disk
+ * elsewhere, such as a node's local disk, fails only that call.
  */
 export function diskFullOfCall(error: unknown, folder: string): DiskFullError | undefined {
   const { code, fields }: WriteFailure = Object(error);
@@ -48,7 +48,7 @@ export function diskFullOfCall(error: unknown, folder: string): DiskFullError | 
   return new DiskFullError(folder, String(fields?.systemCode), error);
 }
 
-/** The same error, unless the system has refused this process a write for lack of room. */
+/** Converts an out-of-space error into a `DiskFullError`, and returns other errors unchanged. */
 export function namingFullDisk(error: unknown, folder: string | undefined): unknown {
   if (folder === undefined) return error;
   if (isOutOfSpace(error)) return new DiskFullError(folder, String(systemCodeOf(error)), error);

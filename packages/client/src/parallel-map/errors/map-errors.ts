@@ -1,5 +1,5 @@
-// What can go wrong with a map as a whole, and with a detached run; run folders have errors of their own.
-// Errors of the user's own function are inside these, as they were thrown.
+// The errors of maps and detached runs. Errors thrown by the user's function are attached to these
+// unchanged. Errors about run folders are in `@acme/runs`.
 
 import { AcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
@@ -14,7 +14,7 @@ export interface MapFailure {
   readonly taskId?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
-  /** @internal The arguments in Python's syntax, if Python has made the map. */
+  /** @internal The arguments in Python syntax, if the map was created in Python. */
   readonly pythonArguments?: string | undefined;
   /** The error of the last attempt, with its remote stack trace. */
   readonly error: Error;
@@ -51,7 +51,7 @@ export class MapError extends AcmeError {
   declare readonly failures: readonly MapFailure[];
   /** Partial results of `compute()`, with undefined (values) or null (paths) for failed calls; empty from `run()`. */
   declare readonly partial: readonly unknown[];
-  /** @internal The calls as the message shows them, so that Python can put in their source. */
+  /** @internal The calls as they appear in the message, so that Python can replace them with their source text. */
   declare readonly shownCalls?: readonly { position: number; id: number; text: string }[];
   /** Indexes of all failed calls. */
   readonly failedIndexes: readonly number[];
@@ -69,7 +69,8 @@ export class MapError extends AcmeError {
     partial: readonly unknown[] = [],
   ) {
     super(message, { cause: facts.failures[0]?.error });
-    // The message tells the first few; all, with stacks, would push it off the screen.
+    // Make these non-enumerable: printing every failure with its stack would push the message off the
+    // screen.
     Object.defineProperty(this, "failures", { value: facts.failures, enumerable: false });
     Object.defineProperty(this, "partial", { value: partial, enumerable: false });
     Object.defineProperty(this, "shownCalls", { value: facts.shownCalls, enumerable: false });
@@ -78,7 +79,7 @@ export class MapError extends AcmeError {
     this.resultsContainer = facts.resultsContainer;
   }
 
-  /** @internal The same error, with the results that there are. */
+  /** @internal Returns a copy of this error with the partial results attached. */
   withPartial(partial: readonly unknown[]): MapError {
     return new MapError(this.message, this, partial);
   }
@@ -101,7 +102,7 @@ export class InputsChangedError extends AcmeError {
   /** Index of the first call whose arguments differ, if the change concerns single calls. */
   readonly index: number | undefined;
 
-  /** @param whatToDo - a sentence */
+  /** @param whatToDo - a sentence that replaces the default advice */
   constructor(path: string, what: Wording, index?: number, whatToDo?: string) {
     const advice = (spell: Spelling) =>
       whatToDo ??
@@ -121,8 +122,8 @@ export class CodeChangedError extends AcmeError {
   readonly path: string;
 
   /**
-   * @param version - `changes`: in what the versions differ, as far as it is known
-   * @param whatToDo - a sentence
+   * @param version - `changes` lists the known differences between the two versions
+   * @param whatToDo - a sentence of advice for the user
    */
   constructor(
     path: string,
@@ -167,7 +168,7 @@ export class DryRunDeclinedError extends AcmeError {
   }
 }
 
-/** The code of an error of ours, or of a user; null if it has none. */
+/** Returns the `code` of any error, or null if it has none. */
 export function errorCodeOf(error: Error): string | null {
   return systemCodeOf(error) ?? null;
 }

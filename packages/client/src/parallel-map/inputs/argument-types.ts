@@ -1,5 +1,4 @@
-// The types of the arguments that one call gets, from those of the arguments of its map.
-// Holds no code that runs.
+// Types that derive the arguments of a single call from the arguments of its map.
 import type { TypedArray } from "@acme/hdf5";
 import type { Future } from "../../future.js";
 import type { Each, Grid, Shared } from "./markers.js";
@@ -30,7 +29,7 @@ export type Whole<A> =
         ? { -readonly [K in keyof A]: Whole<A[K]> }
         : Writable<A>;
 
-/** What a future stands for. */
+/** Unwraps a future to the type of its value. */
 type Value<T> = T extends Future<infer V> ? V : T;
 
 /** True for an object with `each()` or `shared()` in one of its fields. */
@@ -43,8 +42,8 @@ type HasMarker<A> = A extends readonly unknown[] | ((...args: never[]) => unknow
     : false;
 
 /**
- * Puts values for futures, and undoes the `readonly` that inference as constants puts on lists and on
- * objects with lists.
+ * Unwraps futures, and removes the `readonly` that `const` inference adds to lists and to objects
+ * containing lists.
  */
 type Writable<T> =
   T extends Future<infer V>
@@ -65,7 +64,7 @@ export type CallArguments<A extends readonly unknown[]> =
     ? { -readonly [K in keyof A]: One<A[K]> }
     : Spread<A>;
 
-/** With the lists of a `grid()` as the arguments that they are. */
+/** Expands each `grid()` into one argument per list. */
 type Spread<A extends readonly unknown[]> = A extends readonly [infer First, ...infer Rest]
   ? First extends Grid<infer L>
     ? [...{ -readonly [K in keyof L]: Value<L[K]> }, ...Spread<Rest>]

@@ -1,5 +1,5 @@
-// The CPUs, memory, GPUs and time limits of calls that differ in them. They travel with the inputs, by
-// position, but are no arguments: no checksum or key of a call includes them.
+// Per-call requests for CPUs, memory, GPUs and time limits. They are kept with the inputs, by position, but
+// are not arguments, so they do not affect a call's key or checksum.
 
 /** The options that may differ between calls. */
 export const perCallNames = ["cpusPerCall", "memPerCall", "gpusPerCall", "timeLimitMs"] as const;
@@ -9,15 +9,15 @@ export type PerCallName = (typeof perCallNames)[number];
 /** @internal The value of one option for each call. */
 export interface CallValues<T = number> {
   readonly values: readonly T[];
-  /** The column that they come from; undefined: from a function. */
+  /** The table column that the values come from, or undefined if a function computed them. */
   readonly column?: string | undefined;
-  /** The row of each call, counted from 1, if there is not one call for each row. */
+  /** The table row of each call, starting at 1. Set only if calls and rows do not correspond one to one. */
   readonly rows?: readonly number[] | undefined;
 }
 
 export type CallRequests = Readonly<Partial<Record<PerCallName, CallValues>>>;
 
-/** The options that differ between calls, as one call or one size of job has them; memory in bytes. */
+/** The per-call options of one call or one job size. Memory is in bytes. */
 export type CallRequest = Readonly<Partial<Record<PerCallName, number>>>;
 
 export function requestAt(requests: CallRequests | undefined, index: number): CallRequest {
@@ -25,10 +25,10 @@ export function requestAt(requests: CallRequests | undefined, index: number): Ca
   return Object.fromEntries(entries.map(([name, { values }]) => [name, values[index]]));
 }
 
-/** Whether the calls take different shares of a machine; time limits alone do not. */
+/** Whether CPUs, memory or GPUs are requested per call. Time limits do not count. */
 export const differInSize = (requests: CallRequests | undefined): boolean =>
   (requests?.cpusPerCall ?? requests?.memPerCall ?? requests?.gpusPerCall) !== undefined;
 
-/** Where the user finds the value of a call: `row 4` or `call 3`. */
+/** Describes where a call's value came from, as in `row 4` or `call 3`. */
 export const originOf = ({ column, rows }: CallValues<unknown>, index: number): string =>
   column === undefined ? `call ${index}` : `row ${rows?.[index] ?? index + 1}`;

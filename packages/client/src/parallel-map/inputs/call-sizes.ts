@@ -1,17 +1,17 @@
-// Guesses how large the own values of calls are before they are packed, and which large ones several calls
-// have in common. Of long lists it looks at samples. What functions and private fields hold it cannot see.
+// Estimates the size of per-call arguments before they are serialized, and finds large values that calls
+// share. Long lists are sampled. Data in closures and private fields is not counted.
 import { RemoteValue } from "../../graph/references.js";
 import type { CallSize, LargeValue } from "../core/state.js";
 import { inputLimits } from "./limits.js";
 
-/** Of a value: the large ones within it, and the bytes besides. */
+/** The size of a value. `large` lists the large values inside it, and `bytes` counts everything else. */
 interface Size {
   bytes: number;
   bufferBytes: number;
   readonly large: LargeValue[];
 }
 
-/** As msgpack writes a fraction. */
+/** The size of a float in msgpack. */
 const entryBytes = 9;
 const nothing: Readonly<Size> = { bytes: 0, bufferBytes: 0, large: [] };
 
@@ -20,16 +20,16 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const mayBeLarge = (value: unknown): boolean =>
   typeof value === "string" ? value.length >= inputLimits.largeValueBytes : isObject(value);
 
-/** For the calls of one run, in their order. */
+/** Estimates the calls of one session, which must be passed in order. */
 export class CallSizes {
   readonly #known = new WeakMap<object, Size>();
   readonly #counted = new WeakSet<LargeValue>();
-  /** What is being looked into, since it may contain itself. */
+  /** The objects currently being traversed, to detect cycles. */
   readonly #path: object[] = [];
-  /** Objects that were looked at so far. */
+  /** The number of objects visited so far. */
   #looks = 0;
 
-  /** @returns undefined: nothing in it is large */
+  /** Returns the large values among a call's arguments, or undefined if there are none. */
   of(row: readonly unknown[]): CallSize | undefined {
     if (!row.some(mayBeLarge)) return undefined;
     const values = this.#largeIn(row);
@@ -46,13 +46,14 @@ export class CallSizes {
     try {
       return this.#sizeOf(row, inputLimits.sizedObjects).large;
     } catch {
-      // An accessor or a proxy that throws does so again for the encoder, which knows the way to it.
+      // A getter or proxy threw. It will throw again in the encoder, which can report the path to the
+      // value.
       this.#path.length = 0;
       return [];
     }
   }
 
-  /** @param objects - how many may be looked into */
+  /** @param objects - the maximum number of objects to visit */
   #sizeOf(value: object, objects: number): Readonly<Size> {
     const known = this.#known.get(value);
     if (known !== undefined) return known;
@@ -83,7 +84,7 @@ export class CallSizes {
     if (all.length > sizedEntries && typeof all[0] === "number" && typeof all.at(-1) === "number") {
       return { bytes: entryBytes * all.length, bufferBytes: 0, large: [] };
     }
-    // Few samples of a list of lists, so that objects are left for what is deeper.
+    // Take fewer samples from a list of lists, to save the object budget for deeper levels.
     const isNested = all.length > sizedLists && Array.isArray(all[0]) && Array.isArray(all.at(-1));
     const stride = Math.max(1, all.length / (isNested ? sizedLists : sizedEntries));
     const size: Size = { bytes: 0, bufferBytes: 0, large: [] };
@@ -100,7 +101,8 @@ export class CallSizes {
     }
     if (stride === 1 && size.large.length < 2) return size;
     const isMany = stride > 1 || size.large.length > sizedEntries;
-    // What is met twice is what the entries have in common: those that were left out have no more of it.
+    // A value that occurs twice in the sample is shared by the entries, so its size is not multiplied by
+    // the stride.
     const large: LargeValue[] = [];
     for (const value of new Set(size.large)) {
       if (isMany && size.large.indexOf(value) === size.large.lastIndexOf(value)) add(size, value);

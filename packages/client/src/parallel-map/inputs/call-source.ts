@@ -1,5 +1,4 @@
-// Reads the own values of a map's calls while it runs: from lists, generators and streams, as many as
-// are asked for. Knows nothing of what becomes of the calls.
+// Reads the per-call arguments of a running map on demand, from lists, generators and streams.
 
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
@@ -10,20 +9,20 @@ import { CallSizes } from "./call-sizes.js";
 import { inputLimits } from "./limits.js";
 import type { Lazy } from "./markers.js";
 
-/** The own values of one call. */
+/** The arguments that are specific to one call, as opposed to shared by all calls. */
 export type OwnArgs = readonly unknown[];
 
-/** One value per call; exactly one of `values` and `lazy`. */
+/** An argument with one value per call. Exactly one of `values` and `lazy` is set. */
 export interface Column {
-  /** What the user calls it: `"x"`, `"options.order"`. */
+  /** The name used in messages, such as `"x"` or `"options.order"`. */
   readonly name: string;
   readonly values?: readonly unknown[] | TypedArray | undefined;
   readonly lazy?: Lazy<unknown> | undefined;
-  /** The values are of this run alone: each is let go when it is read. */
+  /** True if `values` is this session's private copy, whose entries can be freed as they are read. */
   readonly isOwn?: boolean | undefined;
 }
 
-/** Whether a value may be another by the time that it is sent. */
+/** Whether a value is mutable, and so could change before it is sent. */
 export const isChangeable = (value: unknown): boolean =>
   typeof value === "object" ? value !== null : typeof value === "function";
 
@@ -36,17 +35,17 @@ interface Reader {
   readonly close: () => unknown;
 }
 
-/** Iterators that were begun: their values are gone. */
+/** Iterators that have been started and cannot be read again. */
 const begun = new WeakSet<object>();
 
 /** Calls that were read together. */
 export interface InputChunk {
   readonly calls: OwnArgs[];
-  /** One for each call; undefined: it is small. */
+  /** The size of each call. An entry is undefined if the call has no large values. */
   readonly sizes: (CallSize | undefined)[];
-  /** How many of the wanted calls it stands for: those beyond its calls have to be asked for again. */
+  /** How many requested calls this chunk answers. Any beyond `calls.length` must be requested again. */
   pulled: number;
-  /** There are no more. */
+  /** True if the inputs are exhausted. */
   readonly isLast: boolean;
 }
 
@@ -63,8 +62,8 @@ export class CallSource {
   #isReading = false;
 
   /**
-   * @param count - how many calls there are; Infinity: as many as come
-   * @param snapshot - keeps what comes only now as it is when it comes
+   * @param count - the number of calls, or Infinity to read until the inputs end
+   * @param snapshot - copies lazy values as they are read
    * @throws ArgumentError for a generator that was read before
    */
   constructor(columns: readonly Column[], count: number, snapshot?: Snapshot) {
@@ -82,9 +81,9 @@ export class CallSource {
   }
 
   /**
-   * Reads as many more calls as are wanted, or fewer if they are large.
+   * Reads `count` more calls, or fewer if they are large.
    *
-   * @param onChunk - gets them as soon as they are there
+   * @param onChunk - receives the calls as soon as they are available
    */
   async read(count: number, onChunk: (chunk: InputChunk) => void): Promise<void> {
     this.#wanted += count;
@@ -111,7 +110,7 @@ export class CallSource {
     this.#isReading = false;
   }
 
-  /** Nothing more is wanted: what is open is closed, as at the end of a loop. */
+  /** Stops reading and closes the iterators, as leaving a `for…of` loop would. */
   async close(): Promise<void> {
     this.#wanted = 0;
     for (const { close } of this.#readers) await close();
@@ -134,7 +133,7 @@ export class CallSource {
         return isLazy && isChangeable(value) ? (this.#snapshot?.take(value) ?? value) : value;
       });
     }
-    // What has more entries than calls are wanted may be without end.
+    // The inputs may end only if they all end together and the number of calls was not fixed.
     if (short.length === results.length && this.#count === Number.POSITIVE_INFINITY) {
       return undefined;
     }

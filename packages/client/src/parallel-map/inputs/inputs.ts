@@ -1,6 +1,5 @@
-// From the arguments of a map to its calls: which are spread over the calls, and which every call gets.
-// The rule is ACME's: lists are zipped, everything else is broadcast.
-// Knows nothing of what becomes of the calls.
+// Turns the arguments of a map into its calls, by deciding which are distributed and which are shared. As
+// in ACME, lists are zipped and everything else is broadcast.
 
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
@@ -25,14 +24,14 @@ import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
 
 /**
- * The inputs as they are now, for one run: the program may change its objects and arrays while the
- * calls wait. Values that come only when they are read are taken then.
+ * Snapshots the inputs for one session, since the program may modify them while calls are waiting. Lazy
+ * values are copied when they are read.
  *
- * @param fn - the mapped function; the snapshot knows what it captured
+ * @param fn - the mapped function, whose captured variables are included
  */
 export function takeInputs(fn: AnyFunction, inputs: Inputs): Inputs {
   const snapshot = new Snapshot((value) => value instanceof RemoteValue);
-  // Lists were copied when the map was made; what their entries hold was not.
+  // The constructor copied the lists, but only shallowly.
   const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
   const open = inputs.columns.map((column) => (isOpen(column) ? column.values : undefined));
   const captured = pythonFacts(fn) === undefined ? fn : undefined;
@@ -67,9 +66,9 @@ export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
 }
 
 /**
- * `count` calls; every argument is whole but for those in `each()`.
+ * Creates `count` calls. Only arguments wrapped in `each()` are distributed.
  *
- * @throws ArgumentError if `count` is no count, or an `each()` has another length
+ * @throws ArgumentError if `count` is invalid, or an `each()` has a different length
  */
 export function repeatInputs(count: number, fn: AnyFunction, args: readonly unknown[]): Inputs {
   if (!Number.isSafeInteger(count) || count < 0) {
@@ -84,9 +83,10 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
 }
 
 /**
- * Calls by ACME's rule for `n_inputs`: lists with that many entries are spread, the rest is whole.
+ * Applies ACME's rule for `n_inputs`: lists with `count` entries are distributed, and everything else is
+ * shared.
  *
- * @throws ArgumentError if `count` is no count, or no list has that many entries
+ * @throws ArgumentError if `count` is invalid, or no list has that many entries
  */
 export function countedInputs(
   count: number | "auto",
@@ -138,7 +138,7 @@ class InputReader {
     return makeInputs({ count, layout, columns, shared: this.#shared, description });
   }
 
-  /** Of the lists that are there. */
+  /** Returns the distinct lengths of the columns that are not lazy. */
   lengths(): Set<number> {
     return new Set(this.columns.flatMap(({ values }) => values?.length ?? []));
   }
@@ -146,7 +146,7 @@ class InputReader {
   #read(name: string, value: unknown, spreads: (value: unknown) => boolean): ArgumentSource {
     if (value instanceof Each) return { from: "own", at: this.#spread(name, value) };
     if (value instanceof Shared) return this.#broadcast(name, value.value);
-    // Copies: the user may change a list between making the map and computing it.
+    // Copy the list, since the user may change it between creating the map and computing it.
     if (spreads(value)) {
       const values = (value as unknown[] | TypedArray).slice();
       return { from: "own", at: this.#spread(name, { values }) };
@@ -181,7 +181,7 @@ class InputReader {
   }
 }
 
-/** A grid is as many arguments as it has lists. */
+/** Expands a grid into one argument per list. */
 function gridArguments(
   value: unknown,
   given: number,
@@ -195,7 +195,7 @@ function gridArguments(
   return isByName ? places.map((at) => new Each(columns[at])) : [value];
 }
 
-/** How the calls of all combinations are asked for; empty where lists are in fields of objects. */
+/** Returns a hint that shows how to use `grid()`. It is empty unless the lists are adjacent top-level arguments. */
 function gridText(fn: AnyFunction, args: readonly unknown[]): string {
   const valuesOf = (value: unknown) => (value instanceof Each ? value.values : value);
   const at = args.flatMap((value, i) => (isList(valuesOf(value)) ? [i] : []));
@@ -221,7 +221,10 @@ function hasMarkers(value: unknown): value is Record<string, unknown> {
   return Object.values(value).some((field) => field instanceof Each || field instanceof Shared);
 }
 
-/** `f({ y: 3 })` for `f(x, y = 1)` would compute NaN, and save it. */
+/**
+ * Rejects an attempt at keyword arguments. Passing `{ y: 3 }` to `f(x, y = 1)` would silently compute and
+ * store NaN.
+ */
 function refuseObject(name: string, value: unknown): void {
   const first = isList(value) ? (value as unknown[])[0] : value;
   const inside =
@@ -243,7 +246,7 @@ function refuseSurplus(
   const names = parameters.map((parameter, at) => nameOf(parameter, at)).join(", ");
   const count = counted(parameters.length, "argument");
   const last = args.at(-1);
-  // Those of the map have no lists of inputs among them.
+  // An object that contains `each()` or `shared()` cannot have been meant as map options.
   const isOptions = isPlainObject(last) && !hasMarkers(last);
   const hint = isOptions ? "; options of the map go to compute({ … })" : "";
   throw new ArgumentError(
@@ -251,7 +254,7 @@ function refuseSurplus(
   );
 }
 
-/** Arguments of functions may be missing, but a program's words have places for all. */
+/** Checks that a command has an input for every placeholder. Functions may be called with fewer arguments. */
 function refuseTooFew(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
@@ -267,30 +270,34 @@ const listed = (columns: readonly Column[]): string =>
     .flatMap(({ name, values }) => (values === undefined ? [] : `${name} has ${values.length}`))
     .join(", ");
 
-/** The calls of a map, not yet made. */
+/** The arguments of all calls of a map. */
 export interface Inputs {
-  /** Infinity: as many as come. */
+  /** The number of calls, or Infinity if it is unknown until the inputs end. */
   readonly count: number;
   readonly layout: CallLayout;
-  /** Some values come only when they are read, and once. */
+  /** Whether some values come from an iterator, which can be read only once. */
   readonly isLazy: boolean;
-  /** The own values of all calls, from the first on. */
+  /** Starts reading the per-call arguments from the first call. */
   open(): CallSource;
-  /** The own values of call `i`. @throws ArgumentError if they come only when read */
+  /**
+   * Returns the per-call arguments at position `i`.
+   *
+   * @throws ArgumentError if the inputs are lazy
+   */
   row(i: number): unknown[];
-  /** What all calls get besides. */
+  /** The values that every call receives. */
   readonly shared: readonly unknown[];
-  /** `x: one per call (4) · y: same for all calls` */
+  /** A summary for messages, such as `x: one per call (4) · y: same for all calls`. */
   readonly description: string;
-  /** One per own value of a call. */
+  /** One column for each per-call argument. */
   readonly columns: readonly Column[];
-  /** What functions among the values, and the mapped one, had captured. */
+  /** The variables captured by the mapped function and by functions among the arguments. */
   readonly snapshot?: Snapshot | undefined;
   /** The resources and time limit of each call, where the calls differ in them. */
   readonly requests?: CallRequests | undefined;
 }
 
-/** What inputs are made of. */
+/** The data fields of `Inputs`. */
 type InputParts = Omit<Inputs, "isLazy" | "open" | "row">;
 
 export function makeInputs(parts: InputParts): Inputs {
@@ -308,12 +315,12 @@ export function callArguments(inputs: Inputs, i: number): unknown[] {
   return allArguments(inputs, inputs.row(i));
 }
 
-/** The whole argument list of the call with these values of its own. */
+/** Combines a call's own arguments with the shared values into its full argument list. */
 export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
   return assembleArguments(inputs.layout, [...row, ...inputs.shared]);
 }
 
-/** The same as people are shown it. */
+/** Returns a call's arguments in the form shown to users. */
 export const argumentsToShow = (inputs: Inputs, row: OwnArgs): readonly unknown[] =>
   shownArguments(inputs.layout, allArguments(inputs, row));
 

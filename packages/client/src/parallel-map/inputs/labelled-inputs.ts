@@ -1,5 +1,5 @@
-// The inputs of a map that Python has made. JavaScript has no form for most of their values, so each has a
-// label for tables and messages, and a reference that identifies it and that Python resolves.
+// The inputs of a map created in Python. Most Python values cannot be represented in JavaScript, so each
+// has a label for tables and messages, and an identifying reference that Python resolves.
 import type { MappedArgument } from "@acme/protocol";
 import type { ArgumentSource } from "@acme/runs";
 import { asFloat, isPlainObject } from "@acme/runtime/values";
@@ -34,7 +34,10 @@ export function labelledInputs(count: number, given: readonly MappedArgument[]):
 export const sharedReferences = ({ shared }: Inputs) =>
   shared.at(-1) as Readonly<Record<string, string>>;
 
-/** JSON cannot tell `1.0` from `1`, and has neither NaN nor large integers. */
+/**
+ * Decodes the `$int` and `$float` wrappers. JSON cannot distinguish `1.0` from `1`, and lacks NaN and large
+ * integers.
+ */
 function labelOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(labelOf);
   if (!isPlainObject(value)) return value;

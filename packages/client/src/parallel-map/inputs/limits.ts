@@ -1,18 +1,18 @@
 // Limits for reading and sizing the inputs of a map.
 
 export const inputLimits = Object.freeze({
-  /** Inputs of this size are read before the core is asked again. */
+  /** After reading this many bytes of inputs, the source waits for the core to request more. */
   lotBytes: 32 * 2 ** 20,
-  /** From this size on a value of a call is counted; smaller ones are bounded by the number of calls. */
+  /** Values of at least this size count towards memory limits. Smaller values are bounded by the limit on calls. */
   largeValueBytes: 16 * 2 ** 10,
-  /** To guess that size, so many objects of a call are looked into, and so many entries of each. */
+  /** Sampling limits for estimating sizes: objects per call, entries per object, and entries per list of lists. */
   sizedObjects: 1_024,
   sizedEntries: 64,
   sizedLists: 8,
-  /** The size of fewer objects is found sooner than it is remembered. */
+  /** The size of a small value is cached only if it has more objects than this; otherwise recomputing is faster. */
   sizeKeptObjects: 8,
-  /** Combinations that grid() makes; they are all in memory. */
+  /** The maximum number of combinations in a `grid()`, all of which are held in memory. */
   gridCombinations: 1_000_000,
-  /** Numbers that range() and linspace() make; V8 has no longer arrays of them. */
+  /** The maximum length of `range()` and `linspace()`. V8 does not support much longer arrays. */
   rangeLength: 100_000_000,
 });

@@ -1,5 +1,5 @@
-// How a program says that values are spread over the calls: `each`, `shared` and `grid`. Values are only
-// held here; what becomes of them is decided in inputs.ts.
+// The markers `each`, `shared` and `grid`, which specify how arguments are distributed over calls.
+// inputs.ts interprets them.
 import { ArgumentError, expectKind, wrongArgument } from "@acme/protocol";
 import { inputLimits } from "./limits.js";
 
@@ -57,7 +57,7 @@ export function each<T>(values: Lazy<T>): Each<T> {
   return isLazy(values) ? new Each(undefined, values) : new Each(Array.from(values as Iterable<T>));
 }
 
-/** What may have no end, or cannot be read without waiting. Everything else is read at once. */
+/** Whether the values must be read on demand, because they may be infinite or asynchronous. */
 function isLazy(values: Lazy<unknown>): boolean {
   if (typeof values === "function") return true;
   if (typeof values !== "object" || values === null) return false;
@@ -103,12 +103,15 @@ export class Grid<L extends readonly unknown[]> {
   }
 }
 
-/** The values of each field; one combination has one of each. */
+/** One combination of a named grid, with one value for each field. */
 type Combination<F extends Readonly<Record<string, Iterable<unknown>>>> = {
   -readonly [K in keyof F]: F[K] extends Iterable<infer T> ? T : never;
 };
 
-/** Combinations as objects, which also know themselves as arguments of their names. */
+/**
+ * A grid built from an object. Each call receives an object, unless the field names match the function's
+ * parameters.
+ */
 export class NamedGrid<T> extends Each<T> {
   readonly grid: Grid<readonly unknown[]>;
 

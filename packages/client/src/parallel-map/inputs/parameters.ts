@@ -1,9 +1,8 @@
-// Which parameter of a mapped function an argument goes to, and what messages call it.
-// The text of the function is parsed by @acme/serialize.
+// Matches arguments to the parameters of a mapped function, and names them for messages.
 import { type Parameter, parametersOf } from "@acme/serialize";
 import type { AnyFunction } from "../../graph/task-batch.js";
 
-/** What messages call the arguments of a function. */
+/** Returns the name that messages use for an argument. */
 export const argumentName = (fn: AnyFunction, at: number): string =>
   nameOf(parameterAt(parametersOf(fn), at), at);
 
@@ -21,7 +20,10 @@ export function nameOf(parameter: Parameter | undefined, at: number): string {
   return readable && !parameter.isRest ? parameter.name : `argument ${at + 1}`;
 }
 
-/** Whether the text of a function speaks of `arguments`, so that it may take more than it names. */
+/**
+ * Whether a function's source mentions `arguments`, in which case it may accept more than its declared
+ * parameters.
+ */
 export function usesArguments(fn: (...args: never[]) => unknown): boolean {
   return /\barguments\b/.test(Function.prototype.toString.call(fn));
 }

@@ -1,5 +1,4 @@
-// Lists of numbers to map over, as Python's `range` and NumPy's `linspace` make them.
-// They are plain arrays.
+// Creates arrays of numbers to map over, like Python's `range` and NumPy's `linspace`.
 import { ArgumentError } from "@acme/protocol";
 import { inputLimits } from "./limits.js";
 
@@ -26,7 +25,7 @@ export function range(start: number, stop?: number, step = 1): number[] {
   return numbers("range", length, (i) => first + i * step);
 }
 
-/** A loop, since `Array.from` takes minutes for tens of millions. */
+/** Builds the array with a loop, since `Array.from` takes minutes for tens of millions of entries. */
 function numbers(who: string, length: number, numberAt: (i: number) => number): number[] {
   if (length > inputLimits.rangeLength) {
     throw new ArgumentError(
@@ -59,7 +58,7 @@ export function linspace(start: number, stop: number, count: number): number[] {
       `linspace(${start}, ${stop}, ${count}) is invalid: give two finite numbers`,
     );
   }
-  // The last is `stop` itself, not what rounding makes of it.
+  // Use `stop` itself as the last number, to avoid a rounding error.
   return numbers("linspace", count, (i) =>
     i > 0 && i === count - 1 ? stop : start + ((stop - start) * i) / Math.max(1, count - 1),
   );

@@ -1,5 +1,5 @@
-// Tells whether the calls of a map can use a column of a table, as far as that is visible before any
-// call is made. In doubt a column counts as used.
+// Determines, without running any call, whether a map uses a table column. If in doubt, the column counts
+// as used.
 
 import { keyOf } from "@acme/calls";
 import { parametersOf } from "@acme/serialize";
@@ -9,7 +9,8 @@ import { pythonFacts } from "../../python/python-function.js";
 import { pythonParameters } from "../../python/shell-inputs.js";
 
 /**
- * @internal For `acme map`.
+ * @internal Whether the function or command may read a column. Used by `acme map`.
+ *
  * @param input - the position of the row among the arguments, or its name among the named inputs
  */
 export function usesColumn(fn: object, input: number | string, column: string): boolean {
@@ -49,7 +50,7 @@ export async function namesColumn(
   return pattern.startsWith("{") && spellings.some((one) => words.includes(one));
 }
 
-/** The names in `({ id, age }) => …`; undefined if the function may reach other fields of the row. */
+/** Returns the destructured names in `({ id, age }) => …`, or undefined if the function may access other fields. */
 function firstPatternOf(fn: object): string | undefined {
   const source = Function.prototype.toString.call(fn);
   const start = /^(?:async\s*)?(?:function[\s\w$]*)?\(\s*\{([^{}[\]\\/]*)\}\s*[,)]/;

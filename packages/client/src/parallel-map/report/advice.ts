@@ -1,5 +1,5 @@
-// What to do next with a run, in the words of whoever has started it: a program, `acme map` or Python.
-// Prints nothing itself.
+// Formats advice on what to do next with a run, in the syntax of the interface that started it: JavaScript,
+// `acme map` or Python.
 
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
@@ -9,9 +9,9 @@ import { commandText, typedFolder } from "@acme/runtime";
 import { counted, type Reader, shellQuote, spellingFor } from "@acme/runtime/text";
 
 /**
- * To have the rest of the run in a folder computed.
+ * Returns instructions for resuming a run.
  *
- * @param name - of the function, where the folder holds runs of several
+ * @param name - the function's name, needed if the folder holds several runs
  */
 export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
   if (reader === "shell") {
@@ -27,7 +27,7 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
 
-/** A run folder, as far as `acme debug` depends on it. */
+/** The facts about a run that are needed to suggest `acme debug`. */
 interface DebuggedRun {
   readonly paths: Pick<RunPaths, "folder">;
   readonly nameInFolder: string | undefined;
@@ -35,9 +35,9 @@ interface DebuggedRun {
 }
 
 /**
- * To make a failed call again under a debugger; empty if there is no way.
+ * Returns instructions for debugging a failed call, or an empty string if that is not possible.
  *
- * @param position - of the call among the inputs, which after an update may differ from its number
+ * @param position - the call's position in the inputs, which may differ from its number after an update
  */
 export function howToDebug(
   id: number,
@@ -55,7 +55,7 @@ export function howToDebug(
   return ways.length === 0 ? "" : `to debug: ${ways.join(", or in a terminal ")}`;
 }
 
-/** What can be done with a run that has been detached. @param name - as for {@link howToGoOn} */
+/** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link howToGoOn}. */
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {
     const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
@@ -72,10 +72,10 @@ export function howToFollow(folder: string, reader?: Reader, name?: string): str
 }
 
 /**
- * The command line that makes the report of a run.
+ * Returns the command that writes the report of a run.
  *
  * @param name - as for {@link howToGoOn}
- * @param options - `anywhere`: it is read in another place than this process's terminal
+ * @param options - set `anywhere` if the command must also work outside this process's terminal
  */
 export function reportCommand(folder: string, name?: string, { anywhere = false } = {}): string {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
@@ -89,7 +89,11 @@ const linkReasons: Readonly<Record<LinkReason, string>> = {
   "too-large": "since the results are too large or too many for a second copy",
 };
 
-/** That a container cannot be copied alone. @param lacksView - `resultShape` was given in vain */
+/**
+ * Warns that a container holds only links and cannot be copied on its own.
+ *
+ * @param lacksView - true if the stacked array requested with `resultShape` could not be created
+ */
 export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): string {
   const view =
     `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${storageLimits.viewFiles} ` +
@@ -101,7 +105,7 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
   );
 }
 
-/** How to look at the stored results of a run. @param name - as for {@link howToGoOn} */
+/** Returns instructions for viewing the results of a run. `name` is as for {@link howToGoOn}. */
 export function howToSee(folder: string, reader?: Reader, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
@@ -109,7 +113,7 @@ export function howToSee(folder: string, reader?: Reader, name?: string): string
   return `to see the results: .report() or .table() of the map, or of ${run}`;
 }
 
-/** That a function came out of the records of its run, whatever has become of its file since. */
+/** Explains that the function stored with the run is used, regardless of later edits to its file. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
   const name = fn.name || "the function";
   const stored = `running the version of ${name} that is stored with the run`;
@@ -121,7 +125,7 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: R
   return `${stored}; for an edited one: ${change}`;
 }
 
-/** That results are used again although it is not certain that they belong to these inputs. */
+/** Warns that results are reused although their inputs could not be fully compared. */
 export function uncomparedText(results: number, reader?: Reader): string {
   const place = spellingFor(reader)("outputDir");
   return (
@@ -131,14 +135,17 @@ export function uncomparedText(results: number, reader?: Reader): string {
   );
 }
 
-/** From the folder where it is typed, as long as that is shorter to read. */
+/**
+ * Quotes a path for the shell. It is made relative if it lies within the directory where the user typed the
+ * command.
+ */
 function asTyped(folder: string): string {
   const from = typedFolder();
   const near = from === undefined ? folder : relative(from, folder) || ".";
   return shellQuote(near.startsWith("..") ? folder : near);
 }
 
-/** The same error, with the options in its message as its reader would give them. */
+/** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
 export function adviseReader<T>(error: T, reader: Reader): T {
   // Errors that come back from workers have kept their fields, but not their class.
   const { message = "", shellMessage, pythonMessage, stack }: Partial<AcmeError> = Object(error);
@@ -146,12 +153,12 @@ export function adviseReader<T>(error: T, reader: Reader): T {
     reader ?? "program"
   ];
   if (own === undefined) return error;
-  // A stack with another message would be printed below this one.
+  // Update the stack too, or the old message would be printed below the new one.
   const fields = { message: own, stack: stack?.replace(message, () => own) };
   return Object.assign(error as T & object, fields);
 }
 
-/** @param count - of all calls; Infinity if that is not known */
+/** @param count - the total number of calls, or Infinity if it is unknown */
 export function existingText(results: number, count: number): string {
   const some = Number.isFinite(count)
     ? `${results} of ${counted(count, "result")}`
@@ -163,8 +170,8 @@ export const allExistText = (results: number): string =>
   results === 1 ? "the result already exists" : `all ${results} results already exist`;
 
 /**
- * Which arguments vary, from the description that is stored with the inputs. Fields of an argument that has no name
- * go by their own names. Empty if there is only one argument and it has none.
+ * Shortens the stored description of the inputs for display. Fields of an unnamed argument lose their
+ * `argument N.` prefix. Returns an empty string if the only argument is unnamed.
  */
 export function inputsText(description: string): string {
   if (/^argument 1:[^·]*$/.test(description)) return "";

@@ -1,5 +1,4 @@
-// The time, CPU time and peak memory of the calls of a run, and what to ask for next time. Reads and
-// writes no files.
+// Collects the duration, CPU time and peak memory of a run's calls, and advises what to request next time.
 import { CallKills, type MeasuredCall, UsageColumns } from "@acme/runs";
 import { counted, sizeText, spellingFor } from "@acme/runtime/text";
 import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
@@ -8,7 +7,7 @@ import { RepeatedDraws } from "./repeated-draws.js";
 
 export class CallUsages extends UsageColumns {
   readonly draws = new RepeatedDraws();
-  /** Those of the run's journal, if it has one. */
+  /** The calls that were killed at a limit, including those recorded in the run's journal. */
   kills = new CallKills();
   #inJobs = false;
 
@@ -19,7 +18,10 @@ export class CallUsages extends UsageColumns {
     this.#inJobs ||= Boolean(call.job);
   }
 
-  /** Undefined if nothing was measured, and for short calls on this machine that asked for nothing. */
+  /**
+   * Returns the advice text. Undefined if nothing was measured, or if the calls were short, local and
+   * requested no resources.
+   */
   advice(options: SizedOptions): string | undefined {
     const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
     const most = peaks.at(-1);
@@ -41,7 +43,7 @@ export class CallUsages extends UsageColumns {
       killed === 0 ? "" : `; not counting ${counted(killed, "call")} killed for memory`,
       size ? `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}` : "",
       killed > 0 && !size ? `; next time raise ${spell("memPerCall")}` : "",
-      // With fewer CPUs a call takes longer, and at many sites its job gets less memory.
+      // Do not suggest fewer CPUs after a kill: calls would take longer, and at many sites get less memory.
       this.kills.any || !(fewer <= cpus / 2)
         ? ""
         : `; calls kept ${busy.toFixed(1)} of ${cpus} CPUs busy` +
@@ -59,7 +61,7 @@ export class CallUsages extends UsageColumns {
       const fits = requested !== undefined && requested >= measured && requested < 1.5 * measured;
       return fits ? undefined : measured;
     }
-    // After a kill, any figure has to be above what the calls had.
+    // After a kill, only suggest more memory than the calls had.
     const had = Math.max(requested ?? 0, grownBytes);
     if (had === 0) return undefined;
     if (lackMemory.size > 0) return Math.max(measured, roundUp(2 * had));
@@ -67,7 +69,7 @@ export class CallUsages extends UsageColumns {
     return enough > (requested ?? 0) ? enough : undefined;
   }
 
-  /** On average; NaN if no CPU time is known. */
+  /** Returns the average number of busy CPUs per call, or NaN if no CPU time is known. */
   #busyCpus(): number {
     const sum = (all: readonly number[]) =>
       all.reduce((total, ms, id) => ((this.cpuMs[id] as number) >= 0 ? total + ms : total), 0);

@@ -1,5 +1,5 @@
-// The failed calls of a run in words, for its error, its log and its file of failures: which they were,
-// with which arguments, and why.
+// Formats the failed calls of a run, with their arguments and errors, for `MapError`, the log and
+// `failures.json`.
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
@@ -13,23 +13,23 @@ export interface FailedRun {
   readonly name: string;
   /** How many calls there are. */
   readonly count: number;
-  /** Those with a result. */
+  /** The number of calls with a result. */
   readonly done: number;
-  /** At most `failuresKept` of them. */
+  /** The first failures, up to `failuresKept`. */
   readonly failures: readonly MapFailure[];
   readonly failedIndexes: readonly number[];
-  /** How many there are of each {@link kindOf}; default: those among `failures`. */
+  /** The number of failures for each {@link kindOf}. By default, `failures` is counted. */
   readonly failuresOfKind?: ReadonlyMap<string, number>;
   readonly resultsContainer: string | undefined;
-  /** Path of the file that tells of all of them, if there is one. */
+  /** The path of the file that lists the failures, if there is one. */
   readonly failuresFile?: string | undefined;
-  /** What to do to have the rest computed; empty if there is nothing. */
+  /** Instructions for resuming the run, or empty if it cannot be resumed. */
   readonly howToGoOn: string;
-  /** How to make the call with that number again under a debugger; empty if there is no way. */
+  /** Returns instructions for debugging a call, or an empty string if that is not possible. */
   readonly howToDebug?: ((id: number, position: number) => string) | undefined;
 }
 
-/** What failed, the first of each kind in full as far as they are few, and how to go on. */
+/** Formats a summary, one full example for each of the first few kinds of failure, and the next steps. */
 export function failureText({ name, count, failures, failedIndexes, ...run }: FailedRun): string {
   const { done, resultsContainer, howToGoOn } = run;
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
@@ -49,7 +49,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
 
-/** A program that is not there, or a wrong path, fails every call in the same words. */
+/** Groups failures by kind, since a missing program or a wrong path fails every call with the same message. */
 const shownKinds = (failures: readonly MapFailure[]) =>
   [...groupBy(byIndex(failures), kindOf)].slice(0, storageLimits.failuresTold);
 
@@ -70,12 +70,12 @@ export function mapError(run: FailedRun): MapError {
   });
 }
 
-/** The words of a failure, but for which call it was. */
+/** Returns a failure's message without call-specific details, for grouping. */
 export function kindOf({ index, taskId = index, error }: MapFailure): string {
   const { name, message, errorTail } = error as Error & { errorTail?: string };
-  // A program's arguments are in the message, and differ.
+  // Prefer a program's error output, since the message contains its arguments, which differ between calls.
   const words = `${name}: ${errorTail || message}`;
-  // Messages of ours name tasks, processes and addresses.
+  // Remove the numbers of tasks, processes and addresses from acme's own messages.
   if (isAcmeError(error) && !("exitCode" in error)) return words.replaceAll(/\d+/g, "");
   return words.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
 }
@@ -102,15 +102,15 @@ function describe(name: string, failure: MapFailure): string {
   return `${head}\n${indented(stackText(error))}${log}`;
 }
 
-/** Name, message and stack, without what called the function. */
+/** Formats an error's name, message and stack, without acme's own frames. */
 export function stackText(error: Error, maxLines: number = messageLimits.stackLines): string {
   const stack = error.stack ?? "";
   const head = `${error.name}: ${error.message}`;
-  // Not thrown by the user's code: the stack is ours alone.
+  // Omit the stack of acme's own errors, since it contains no user code.
   const { code } = error as { code?: unknown };
   if (isAcmeError(error) || String(code).startsWith("COMMAND_")) return head;
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
-  // What called the function is the same for every call, and says nothing to its author.
+  // The frames that called the function are the same for every call and do not help its author.
   const ours = lines.findIndex((line) => ourFrame.test(line));
   return lines.slice(0, Math.min(ours < 0 ? lines.length : ours, maxLines)).join("\n");
 }

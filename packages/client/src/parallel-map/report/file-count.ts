@@ -1,5 +1,4 @@
-// What to say of a map that has very many calls, each of which leaves files.
-// Prints nothing itself.
+// The error and the warning for maps that would create too many files.
 import { ArgumentError } from "@acme/protocol";
 import { type FileOutputKind, packLimits } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
@@ -16,10 +15,10 @@ export function refuseTooManyCalls(count: number): void {
 }
 
 /**
- * The warning that a map may exhaust a quota of files. Whether calls print is not known before they run, so it
- * is also given where only their logs would exceed the limit.
+ * Returns a warning if a map may exhaust a file quota. Log files are counted too, since it is not known in
+ * advance whether calls will print.
  *
- * @param calls - those that have no file yet; Infinity if that is not known
+ * @param calls - the number of calls without a result file, or Infinity if it is unknown
  */
 export function manyFilesText(
   calls: number,

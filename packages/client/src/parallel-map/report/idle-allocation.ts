@@ -1,5 +1,5 @@
-// Whether a map that starts its own cluster leaves the SLURM allocation around it idle, judging by the
-// environment alone. Must not know how an allocation is used.
+// Detects from environment variables that a map which starts its own cluster would leave the enclosing
+// SLURM allocation idle.
 import { counted, type Reader, spellingFor } from "@acme/runtime/text";
 
 interface MapPlace {
@@ -7,13 +7,13 @@ interface MapPlace {
   readonly advice?: Reader;
 }
 
-/** Undefined outside an allocation, and where it is in use. */
+/** Returns the warning, or undefined if there is no allocation or it is being used. */
 export function idleAllocationText(
   { local, advice }: MapPlace,
   env: Readonly<Record<string, string | undefined>>,
 ): string | undefined {
   const { SLURM_JOB_ID: jobId, SLURMD_NODENAME: ownNode } = env;
-  // A program that a call has started runs in a job that the outer map keeps busy.
+  // If a call of another map started this program, that map is already using the job.
   if (!jobId || env.ACME_WORKER_JOB === jobId) return undefined;
   // srun has started this program several times.
   if (Number(env.SLURM_STEP_NUM_TASKS) > 1) return undefined;

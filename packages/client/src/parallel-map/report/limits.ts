@@ -1,28 +1,34 @@
 // Limits for what a map prints and reports: failures, advice, progress and prompts.
 
 export const messageLimits = Object.freeze({
-  /** Failures whose errors are kept and attached; further ones are counted and numbered. */
+  /** The number of failures kept with their errors. For further failures, only the position is kept. */
   failuresKept: 100,
-  /** Failures in failures.json. */
+  /** The maximum number of failures in `failures.json`. */
   failuresWritten: 10_000,
-  /** Calls that are named where several failed with the same error. */
+  /** The number of calls listed when several failed with the same error. */
   indexesTold: 10,
-  /** Lines of its stack. */
+  /** The number of stack lines shown for a failure. */
   stackLines: 12,
-  /** The memory that is advised, over the most that a call used. */
+  /** The advised memory as a multiple of the highest measured peak. */
   memoryMargin: 1.2,
   /** A local map that asked for no resources gets advice only if a call took this long. */
   advisedMs: 1_000,
-  /** Between two messages that a map sends for the dashboard; failures and kinds in one, characters of a text. */
+  /**
+   * Dashboard updates: their interval and timeout, the failures and kinds of failure per update, and the
+   * length of a text.
+   */
   newsMs: 1_000,
   newsTimeoutMs: 10_000,
   failuresInNews: 1_000,
   kindsInNews: 10,
   newsChars: 4_000,
-  /** Redraws of the bar on a terminal, and lines of progress elsewhere. */
+  /**
+   * The redraw interval of the progress bar, the interval between progress lines without a terminal, and
+   * the bar's maximum width.
+   */
   barMs: 100,
   lineMs: 10_000,
   barColumnsMax: 100,
-  /** For an answer on a terminal, after which the question answers itself. */
+  /** How long a prompt waits before it uses its default answer. */
   answerMs: 120_000,
 });

@@ -1,5 +1,4 @@
-// The log file of a run: where it is, and writing to it without holding up the run.
-// Must not know what is logged.
+// Chooses the path of a run's log file, and writes to it without blocking the run.
 import { appendFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatStamp } from "@acme/config";
@@ -10,15 +9,19 @@ export type LogLevel = "DEBUG" | "INFO" | "ANNOUNCE" | "WARNING" | "ERROR";
 
 /** Where the log of a run goes. */
 export interface LogPlace {
-  /** The option: default is a log beside results in files. */
+  /** The `logfile` option. By default, a log is written only if there is a run folder. */
   readonly logfile: boolean | string | undefined;
-  /** Folder of the results; undefined where there is none. */
+  /** The run folder, or undefined if results are not stored in files. */
   readonly folder: string | undefined;
   /** The function's name in file names. */
   readonly name: string;
 }
 
-/** To be asked before anything is made. @throws ArgumentError for a path that is a folder */
+/**
+ * Validates the `logfile` option. Call this before creating any files.
+ *
+ * @throws ArgumentError if the path is a folder
+ */
 export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> {
   if (typeof logfile !== "string") return;
   const path = resolve(logfile);
@@ -26,7 +29,7 @@ export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> 
   if (found?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
 }
 
-/** The path of the log; undefined if there is to be none. */
+/** Returns the path of the log, or undefined if no log should be written. */
 export function logPath({ logfile, folder, name }: LogPlace): string | undefined {
   if (typeof logfile === "string") return resolve(logfile);
   if (logfile === false || (logfile === undefined && folder === undefined)) return undefined;
@@ -43,25 +46,25 @@ export class LogFile {
     this.#path = path;
   }
 
-  /** Costs no I/O; lines are written in their order. */
+  /** Queues a line. Lines are written asynchronously, in order. */
   line(level: LogLevel, text: string): void {
     this.#waiting += `${new Date().toISOString()} ${level.padEnd(8)} ${text}\n`;
     if (!this.#isHeld) this.#writing ??= this.#write();
   }
 
-  /** Lines are kept back until now: a run that cannot begin leaves nothing behind. */
+  /** Starts writing. Lines are buffered until then, so that a run that fails to start leaves no file. */
   begin(): void {
     this.#isHeld = false;
     if (this.#waiting !== "") this.#writing ??= this.#write();
   }
 
-  /** Everything is written. */
+  /** Resolves when pending writes have finished. */
   async written(): Promise<void> {
     await this.#writing;
   }
 
   async #write(): Promise<void> {
-    // Lines that are said together are written together.
+    // Wait one turn, so that lines logged together share a write.
     await new Promise((done) => setImmediate(done));
     while (this.#waiting !== "") {
       const text = this.#waiting;

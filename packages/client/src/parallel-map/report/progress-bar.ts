@@ -1,26 +1,25 @@
-// The progress of a run in the style of tqdm: a bar on a terminal, a line now and then elsewhere.
-// Knows only counts and times.
+// Shows the progress of a run in the style of tqdm: a bar on a terminal, and periodic lines elsewhere.
 import { barText, formatClock } from "@acme/runtime/text";
 import { messageLimits } from "./limits.js";
 
-/** Where it is shown; `standardError` fits. */
+/** The stream that progress is written to, such as `standardError`. */
 export interface ProgressStream {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
   write(text: string): unknown;
 }
 
-/** Calls that have ended, and those among them that are not of this run's making. */
+/** The counts of finished calls. */
 interface ProgressCounts {
-  /** Failed ones included. */
+  /** The number of finished calls, including failures. */
   readonly done: number;
   readonly failed: number;
-  /** Done by an earlier run; they say nothing of how fast this one is. */
+  /** Calls that finished in an earlier session, which are excluded from the rate. */
   readonly resumed?: number | undefined;
 }
 
 interface ProgressState extends ProgressCounts {
-  /** Infinity: nobody knows. */
+  /** The number of calls, or Infinity if it is unknown. */
   readonly total: number;
   readonly elapsedMs: number;
 }
@@ -35,7 +34,7 @@ export class ProgressBar {
   #nextMs: number;
   #counts: ProgressCounts;
 
-  /** @param resumed - calls that an earlier run has done */
+  /** @param resumed - the number of calls that finished in an earlier session */
   constructor(total: number, stream: ProgressStream, nowMs = () => performance.now(), resumed = 0) {
     this.#total = total;
     this.#counts = { done: resumed, failed: 0, resumed };
@@ -44,7 +43,7 @@ export class ProgressBar {
     this.#startMs = nowMs();
     this.#everyMs = stream.isTTY ? messageLimits.barMs : messageLimits.lineMs;
     this.#nextMs = this.#startMs + this.#everyMs;
-    // The time goes on although nothing ends; waiting for it keeps no process alive.
+    // Keep the elapsed time up to date even if no call finishes, without keeping the process alive.
     this.#tick = setInterval(() => this.#show(), Math.max(this.#everyMs, 1_000)).unref();
     if (stream.isTTY) this.#show();
   }
@@ -54,7 +53,7 @@ export class ProgressBar {
     if (this.#nowMs() >= this.#nextMs) this.#show();
   }
 
-  /** Shows the final state and ends the line. @param total - as is known by now */
+  /** Shows the final state and ends the line. Pass `total` if it was unknown at the start. */
   end(total = this.#total): void {
     clearInterval(this.#tick);
     this.#total = total;
@@ -62,12 +61,12 @@ export class ProgressBar {
     this.breakLine();
   }
 
-  /** What is written next stands in its place; it comes again below that. */
+  /** Erases the bar so that a message can be printed. The next redraw appears below the message. */
   clear(): void {
     if (this.#stream.isTTY) this.#stream.write("\r\u001b[K");
   }
 
-  /** What is written next begins a line of its own. */
+  /** Ends the bar's line, so that further output starts on a new line. */
   breakLine(): void {
     if (this.#stream.isTTY) this.#stream.write("\n");
   }
@@ -81,17 +80,17 @@ export class ProgressBar {
       this.#stream.write(`acme: ${progressText(state)}\n`);
       return;
     }
-    // A terminal that does not tell its width says 0.
+    // `columns` is 0 if the terminal does not report its width.
     this.#stream.write(`\r${progressBar(state, this.#stream.columns || 80)}\u001b[K`);
   }
 }
 
 /**
- * ` 100%|####| 21/21 [01:46<00:00, 5.0it/s]`, as wide as the terminal and never wider: a line that
- * breaks cannot be written over.
+ * Formats a bar such as `100%|####| 21/21 [01:46<00:00, 5.0it/s]`. It is never wider than the terminal,
+ * since a wrapped line cannot be overwritten.
  */
 export function progressBar(state: ProgressState, columns: number): string {
-  // A Ctrl-C shows as two more columns.
+  // Leave room for the `^C` that the terminal echoes.
   const room = Math.max(columns - 3, 0);
   if (!Number.isFinite(state.total)) return progressText(state).slice(0, room);
   const share = state.total === 0 ? 1 : state.done / state.total;
@@ -102,7 +101,7 @@ export function progressBar(state: ProgressState, columns: number): string {
   return left + barText(share, width) + right;
 }
 
-/** `21/21 [01:46<00:00, 5.0it/s]` */
+/** Formats counts and times, as in `21/21 [01:46<00:00, 5.0it/s]`. */
 function progressText(state: ProgressState): string {
   const { done, failed, total, elapsedMs } = state;
   const failures = failed === 0 ? "" : `, ${failed} failed`;
@@ -111,13 +110,13 @@ function progressText(state: ProgressState): string {
   return `${counts} [${clock(elapsedMs / 1_000)}<${timeLeft(state)}, ${perSecond}${failures}]`;
 }
 
-/** `21/30 <00:03, 2 failed`: what matters most, for terminals with room for nothing else. */
+/** Formats a short version for narrow terminals, as in `21/30 <00:03, 2 failed`. */
 function narrowText(state: ProgressState): string {
   const { done, failed, total } = state;
   return `${done}/${total} <${timeLeft(state)}${failed === 0 ? "" : `, ${failed} failed`}`;
 }
 
-/** Calls per second; those of earlier runs do not count. */
+/** Returns the calls per second in this session. */
 function speed({ done, resumed = 0, elapsedMs }: ProgressState): number {
   return elapsedMs > 0 ? ((done - resumed) / elapsedMs) * 1_000 : 0;
 }

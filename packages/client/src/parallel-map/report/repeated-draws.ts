@@ -1,23 +1,23 @@
 // Finds calls of a Python function that drew the same random numbers, from the generator states that
-// `draws.py` reports. Reads and writes no files.
+// `draws.py` reports.
 
 import { pythonProcessLimits } from "@acme/calls";
 import type { CallUsage } from "@acme/runs";
 import { isPlainObject } from "@acme/runtime/values";
 
 export class RepeatedDraws {
-  /** By the number of the call. A process reports a generator only once. */
+  /** The generator states, by call number. A process reports each generator only once. */
   readonly #states = new Map<number, NonNullable<CallUsage["randomStates"]>>();
 
-  /** Replaces what is known of a call. */
+  /** Replaces the recorded states of a call. */
   set(id: number, states: CallUsage["randomStates"]): void {
     this.#states.delete(id);
-    // They may come from a journal that somebody has edited.
+    // Check the type, since the states may come from an edited journal.
     if (!isPlainObject(states) || this.#states.size >= pythonProcessLimits.comparedDraws) return;
     this.#states.set(id, states);
   }
 
-  /** The warning, if another call, also of an earlier session, began at one of these states. */
+  /** Returns a warning if another call, in this or an earlier session, started from one of these states. */
   warning(id: number, states: NonNullable<CallUsage["randomStates"]>): string | undefined {
     for (const [otherId, others] of this.#states) {
       const name = Object.keys(states).find((one) => states[one] === others[one]);

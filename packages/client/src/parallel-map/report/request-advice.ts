@@ -1,5 +1,5 @@
-// The advice at the end of a run whose calls may have asked for different amounts of memory. One size for all of
-// those would be wrong, so each call is compared with its own request.
+// Formats the memory advice at the end of a run. If calls requested different amounts, no single size can
+// be advised, so each call is compared with its own request.
 import { type CallList, taskIdAt } from "@acme/runs";
 import { sizeText } from "@acme/runtime/text";
 import type { CallRequests } from "../inputs/call-requests.js";

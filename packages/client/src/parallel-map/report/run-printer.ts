@@ -1,5 +1,5 @@
-// What a run prints while it goes on, and writes into its log file. Everything goes to standard error;
-// the program's own output stays its own.
+// Prints the messages of a running map and copies them to its log file. Uses only standard error, leaving
+// standard output to the user's program.
 
 import { join } from "node:path";
 import { inspect } from "node:util";
@@ -17,23 +17,23 @@ import type { LogFile, LogLevel } from "./log-file.js";
 import { ProgressBar } from "./progress-bar.js";
 import type { MapReport } from "./run-report.js";
 
-/** How a run begins. */
+/** The facts that are printed at the start of a session. */
 interface RunStart {
-  /** In words. */
+  /** A description of where the calls run. */
   readonly where: string;
   readonly cluster?: Pick<Session, "address" | "dashboard"> | undefined;
-  /** What is odd about what was asked for. */
+  /** Warnings about the options or inputs. */
   readonly notes: readonly string[];
-  /** Results of earlier runs. */
+  /** The number of results from earlier sessions. */
   readonly known: number;
 }
 
-/** What there is to tell of the folder of a run that has ended. */
+/** The facts about the run folder that are printed at the end of a session. */
 interface FinishedFolder {
   readonly container: {
     readonly path: string | undefined;
     readonly isPacked: boolean;
-    /** Files of results that are not in the form that was asked for. */
+    /** Result files that could not be stored in the requested format. */
     readonly fallbacks: readonly string[];
     /** Rows and columns of a result that may have been meant as a matrix. */
     readonly rows: readonly [number, number] | undefined;
@@ -49,16 +49,16 @@ export class RunPrinter {
   readonly #name: string;
   readonly #report: MapReport;
   readonly #prints: boolean;
-  /** false: only what is odd; true: also what calls write. */
+  /** If false, only warnings and errors are printed. If true, the output of calls is printed too. */
   readonly #verbose: boolean | undefined;
   readonly #reader: Reader;
-  /** Of the cluster, once calls are sent to it. */
+  /** The cluster's dashboard, set once calls are being sent. */
   dashboard: Session["dashboard"] | undefined;
-  /** Gets everything that is said, printed or not. */
+  /** Receives messages whether or not they are printed. */
   log: LogFile | undefined;
   #bar: ProgressBar | undefined;
 
-  /** @param how - `prints` false: it prints nothing but what a signal asks for */
+  /** @param how - `prints: false` suppresses ordinary messages, but not the response to a signal */
   constructor(
     name: string,
     report: MapReport,
@@ -78,14 +78,15 @@ export class RunPrinter {
   say(text: string, level: LogLevel = "INFO"): void {
     this.log?.line(level, text);
     const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
-    // A notebook shows only the last of the other messages, and none without its progress display.
+    // Always mark warnings for Python. A notebook shows only the latest unmarked message, and only in its
+    // progress display.
     const warnsPython = this.#reader === "python" && level === "WARNING";
     if (!warnsPython && (!this.#prints || isQuiet)) return;
     this.#bar?.clear();
     tell(warnsPython ? `WARNING: ${text}` : text);
   }
 
-  /** Results are probably not what was meant. Like a warning of inputs, `--quiet` does not hide it. */
+  /** Warns that the results are probably wrong. As with input warnings, `--quiet` does not hide this. */
   warnOfResults(text: string): void {
     this.log?.line("WARNING", text);
     if (!this.#prints && (this.#reader ?? "program") === "program") return;
@@ -93,7 +94,7 @@ export class RunPrinter {
     tell(`WARNING: ${text}`);
   }
 
-  /** The same estimate, with a word before and after it; undefined if calls cannot be tried here. */
+  /** Wraps a memory estimate with progress messages. The wrapper returns undefined if the trial calls fail. */
   estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
     return async () => {
       this.say("running a few calls locally to estimate their memory use");
@@ -102,7 +103,7 @@ export class RunPrinter {
         if (bytes) this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
         return bytes;
       } catch (error) {
-        // What it needs may be on the nodes only.
+        // This is only a warning, since the function may need something that exists only on compute nodes.
         const [why] = (error instanceof Error ? error.message : String(error)).split("\n");
         this.say(`calls cannot be tried here (${why})`, "WARNING");
         return undefined;
@@ -110,16 +111,16 @@ export class RunPrinter {
     };
   }
 
-  /** What one call wrote. */
+  /** Prints the output of one call. */
   callLog(index: number, text: string): void {
     this.#bar?.clear();
     const lines = text.trimEnd().split("\n");
     standardError.write(lines.map((line) => `[${this.#name} ${index}] ${line}\n`).join(""));
   }
 
-  /** The run has ended with an error, which whoever began it gets. */
+  /** Logs the error that ended the run. It is not printed, since the caller receives it. */
   thrown(error: unknown): void {
-    // The reason of a signal can be any value, and the stack of a Ctrl-C tells nothing.
+    // An abort reason can be any value, and the stack of a Ctrl-C is not useful.
     if (!(error instanceof Error)) this.log?.line("ERROR", `stopped: ${inspect(error)}`);
     else if (error instanceof InterruptedError) this.log?.line("ERROR", error.message);
     else this.log?.line("ERROR", error.stack ?? error.message);
@@ -136,7 +137,7 @@ export class RunPrinter {
     if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
   }
 
-  /** Python draws a display of its own. */
+  /** Whether to draw a progress bar. Python draws its own. */
   get #showsProgress(): boolean {
     return this.#prints && this.#verbose !== false && this.#reader !== "python";
   }
@@ -173,16 +174,17 @@ export class RunPrinter {
     if (done > 0) this.say(howToSee(paths.folder, reader, nameInFolder));
   }
 
-  /** Says that the container has only links, before somebody copies it home alone and deletes its folder. */
+  /** Reports that the container holds only links, so that the user does not copy it alone and delete the folder. */
   links({ container: { linkedBecause, lacksView }, paths }: FinishedFolder): void {
     if (linkedBecause === undefined) return;
     const text = linksText(paths, linkedBecause, lacksView);
     this.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
-    // Too large is documented and foreseeable; a full disk is reported even without progress messages.
+    // A full disk is reported even in quiet mode. Unlike the documented size limit, the user cannot foresee
+    // it.
     if (linkedBecause === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
   }
 
-  /** Which results are not in the container, or not in the form that may have been meant. */
+  /** Reports results that are missing from the container, or stored in a form that the user may not expect. */
   #sayWhatIsApart({ container, paths }: FinishedFolder, reader?: Reader): void {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
@@ -230,7 +232,7 @@ export class RunPrinter {
     tell(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
   }
 
-  /** @param counts - what there is of the run, with what ended while it was cancelled */
+  /** Prints the final counts of an interrupted run, including calls that finished during cancellation. */
   leaving({ done, failed }: Pick<MapReport, "done" | "failed">, howToGoOn: string): void {
     const failures = failed === 0 ? "" : `, ${failed} failed`;
     tell(this.#doneText(done) + failures);

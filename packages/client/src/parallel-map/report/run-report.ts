@@ -1,5 +1,4 @@
-// How a run is or was: its counts and its failures.
-// How they are put into words is in failure-text.ts.
+// Collects the counts and failures of a session. failure-text.ts formats them.
 import { errorKind } from "@acme/protocol/dashboard";
 import type { MapFailure } from "../errors/map-errors.js";
 import { kindOf } from "./failure-text.js";
@@ -35,11 +34,11 @@ export class MapReportBuilder implements MapReport {
   retried = 0;
   readonly failures: MapFailure[] = [];
   readonly failedIndexes: number[] = [];
-  /** How often each kind of failure came, also where the failures themselves are not kept. */
+  /** The number of failures of each kind, including failures whose details are not kept. */
   readonly failuresOfKind = new Map<string, number>();
-  /** The same by what pages take for one kind. */
+  /** The number of failures for each `errorKind`, the grouping that the dashboard uses. */
   readonly errorKinds = new Map<string, number>();
-  /** Hears of each failure, also of those that are not kept. */
+  /** Called for every failure, even if its details are not kept. */
   onFailure: ((failure: MapFailure) => void) | undefined;
   #startMs = performance.now();
   #endMs: number | undefined;
@@ -56,7 +55,7 @@ export class MapReportBuilder implements MapReport {
     return (this.#endMs ?? performance.now()) - this.#startMs;
   }
 
-  /** What messages tell of the failures. */
+  /** The fields needed to format a failure message. */
   get facts() {
     const { total: count, done, failures, failedIndexes, failuresOfKind } = this;
     return { count, done, failures, failedIndexes, failuresOfKind };

@@ -1,5 +1,5 @@
-// The arguments of a call as messages show them: in Python's syntax for a map that Python has made, and
-// otherwise in JavaScript's.
+// Formats the arguments of a call for messages, in Python syntax if the map was created in Python, and
+// otherwise in JavaScript syntax.
 import { argumentNames, argumentsText, passedCount, pythonText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { shortenMiddle } from "@acme/runtime/text";
@@ -26,7 +26,7 @@ export function shownArgumentsOf(
   return { args, pythonArguments: texts.join(", ") };
 }
 
-/** Short enough for one line of a message. */
+/** Formats the arguments, shortened to fit on one line. */
 export function shownArgumentsText({ args, pythonArguments }: ShownArguments): string {
   if (pythonArguments === undefined) return argumentsText(args);
   return shortenMiddle(pythonArguments, storageLimits.argumentsChars);

@@ -1,12 +1,12 @@
-// Errors about values that cannot be sent name the way to them through the tasks of a map. Users know
-// only the parameters of their function, so the way is renamed here.
+// A serialization error gives the path to the offending value within the map's internal task. This file
+// rewrites that path in terms of the user's parameter names.
 import { renamePath } from "@acme/serialize";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { argumentName } from "../inputs/parameters.js";
 import type { MapDefinition } from "../options/compute-options.js";
 
-/** The same error, whose path to a value that cannot be sent begins with what users know. */
+/** Rewrites the value path in an error, and returns the error. */
 export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">): T {
   if (error instanceof Error) renamePath(error, (path) => wordsOf(path, fn, inputs));
   return error;
@@ -14,7 +14,7 @@ export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapDefinition, "f
 
 function wordsOf(path: readonly string[], fn: AnyFunction, inputs: Inputs): readonly string[] {
   const [first = "", second] = path;
-  // The function is part of what a task of the map is made of.
+  // The user's function is bound into the task as the `fn` field of its first argument.
   if (first === "bound argument 0" && second === ".fn") return path.slice(2);
   const shared = (at: string) => {
     const place = inputs.layout.arguments.findIndex((source) => {

@@ -30,11 +30,11 @@ const directive = /^#(?:SBATCH|PBS|\$|BSUB|MSUB|OAR)(?=[ \t]+-)/m;
 const commentLine = /^\s*(?:#|\/\/|%|\*)/;
 /** Nearly every job script prints its job's id, which does no harm. */
 const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*(?:>&2\s*)?$/;
-/** `${1:-$SLURM_ARRAY_TASK_ID}`: the script prefers its argument. */
+/** Matches `${1:-$SLURM_ARRAY_TASK_ID}`, where the variable is only a fallback for an argument. */
 const fallback = /\$\{\d:?-/;
 
 interface CodeText {
-  /** What messages call it. */
+  /** The name used in messages. */
   readonly name: string;
   readonly text: string;
 }
@@ -70,7 +70,7 @@ export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles)
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
   const paths = new Set([...files.scripts, ...files.modules]);
   const ofFiles = [...paths].map((path) => ({ name: shownPath(path, cwd), text: textOf(path) }));
-  // The variables that a compiled program names are mostly those of its libraries.
+  // Skip binaries, since the variable names in them mostly come from libraries.
   return [...ofFiles.filter(({ text }) => !text.includes("\0")), ownText(fn)];
 }
 
@@ -94,7 +94,7 @@ interface Use {
   readonly variable: string;
 }
 
-/** The first of the environment variables that the code reads, and that neither it nor the user sets. */
+/** Finds the first of `variables` that the code reads, but that is set neither by the code nor by the user. */
 function firstUse(
   texts: readonly CodeText[],
   variables: readonly string[],

@@ -1,5 +1,4 @@
-// Which files one call depends on and makes: those that are declared, and the paths among its
-// arguments or in its command line. Whether they exist or have changed is for others to find out.
+// Lists the files that a call reads and writes: declared files, and paths in its arguments or command line.
 
 import { relative } from "node:path";
 import {
@@ -22,9 +21,9 @@ import type { MapDefinition } from "../options/compute-options.js";
 
 /** What is known of the files of a call before it runs. */
 export interface DeclaredPaths {
-  /** What may be or hold paths: its own arguments, or the words of its command line. */
+  /** Values that may be or contain paths: the per-call arguments, or the words of the command line. */
   readonly values: readonly unknown[];
-  /** Where relative ones begin. */
+  /** The base directory for relative paths. */
   readonly folder: string;
   readonly log: string | undefined;
   readonly needs: readonly FilePattern[];
@@ -45,7 +44,10 @@ export const callFacts = ({ seed, outputDir }: RunSeed, taskId: number): CallFac
   outputDir: outputDir ?? undefined,
 });
 
-/** @returns the files of a call, by its position and number; throws ArgumentError for a wrong place */
+/**
+ * Returns a function that lists a call's files, given its position and number. That function throws
+ * `ArgumentError` for an invalid placeholder.
+ */
 export function callFilesOf(
   { fn, inputs, options, cwd = process.cwd() }: MapDefinition,
   run: RunSeed,
@@ -73,7 +75,7 @@ export function callFilesOf(
   };
 }
 
-/** Relative to the working directory, unless it lies elsewhere. */
+/** Returns a path relative to `cwd`, or unchanged if it lies outside `cwd`. */
 export function shownPath(path: string, cwd: string): string {
   const near = relative(cwd, path) || ".";
   return near.startsWith("..") ? path : near;
@@ -103,7 +105,7 @@ export class NeededFiles {
   }
 }
 
-/** For a map without a folder; one with a folder checks this when it looks at all its files. */
+/** Checks that the `needs` files exist, for a map without a run folder. Other maps check this while planning. */
 export function refuseMissingNeeds(definition: MapDefinition): void {
   const { fn, inputs, options } = definition;
   if (inputs.isLazy || (commandSpec(fn)?.files ?? readDeclared(options)) === undefined) return;

@@ -34,7 +34,7 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
   for (let index = 0; index < count; index++) {
     let text = "";
     const all = callArguments(inputs, index);
-    // Labels may differ for equal values, and be equal for different ones.
+    // For Python inputs, use only the references (the last argument), since labels do not identify values.
     for (const argument of inputs.layout.isLabelled ? all.slice(-1) : all)
       text += `${await argumentKey(argument)},`;
     keys.push(shortened(text));
@@ -44,7 +44,7 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
 
 type KeyOf = (value: unknown) => Promise<string>;
 
-/** Field by field, since some fields of a call's options are its own and others are shared. */
+/** Builds an object's key field by field, since some fields may be per-call and others shared. */
 async function fieldsKey(fields: Readonly<Record<string, unknown>>, keyOf: KeyOf): Promise<string> {
   let text = "{";
   for (const name of Object.keys(fields).sort()) {

@@ -14,13 +14,13 @@ import { isStorableModule } from "./stored-code.js";
 export interface CodeFiles {
   /** Scripts, programs and modules. They are part of the `code_hash`. */
   readonly scripts: readonly string[];
-  /** Those among them that only other scripts name. An edit of one does not stop a plain resume. */
+  /** The scripts that are referenced only by other scripts. Editing them does not block a plain resume. */
   readonly sourced: readonly string[];
-  /** Those among them that the program itself writes, so that calls must not wait when one changes. */
+  /** The scripts that the program itself writes. Calls must not wait when these change. */
   readonly rewritten?: readonly string[];
-  /** Other files that the code names. Calls may write these, as they do a log. */
+  /** Other files that the code mentions. Calls may write to them, for example to a log. */
   readonly data: readonly string[];
-  /** Folders that the fixed words of a command name. Their files are input of all calls, and no code. */
+  /** Folders named in the constant part of a command. Their files count as inputs of every call, not as code. */
   readonly folders: readonly string[];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
@@ -49,13 +49,16 @@ export function codeFiles(fn: AnyFunction, frames?: Frames, inputs?: Frames): Co
   return { ...noCodeFiles, data: loadedJson(frames), modules: modules.filter(isStorableModule) };
 }
 
-/** None for a function that is no command. */
+/** Returns the code files of a command, or empty lists for any other function. */
 export function commandFilesOf(fn: AnyFunction): CodeFiles {
   const spec = commandSpec(fn);
   return spec === undefined ? noCodeFiles : programFiles(spec);
 }
 
-/** `require` with a computed name, or under another name, leaves no trace in a module's text. */
+/**
+ * Finds the JSON files that the user's modules have loaded. Uses the `require` cache, since computed paths
+ * and aliases of `require` cannot be found in the source.
+ */
 function loadedJson(frames: Frames): string[] {
   const modules = new Set(moduleFilesOf(frames));
   const loaded = Object.values(createRequire(import.meta.url).cache);

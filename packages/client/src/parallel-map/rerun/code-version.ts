@@ -1,5 +1,5 @@
-// Which version of the code a map has, by the versions that its run has accepted: the last one, an earlier
-// one again, or a new one. Data files are not its business.
+// Compares a map's code with the versions that its run has accepted, to determine whether it is the latest
+// version, an earlier one or a new one.
 import { createHash } from "node:crypto";
 import {
   type CodeVersion,
@@ -26,15 +26,18 @@ interface CodeRequest {
   readonly cwd: string;
   readonly record: FileRecord;
   readonly survey: FileSurvey;
-  /** The user has said what becomes of older results, by an update or by accepting the new code. */
+  /**
+   * Whether the user has decided what happens to older results, by requesting an update or accepting the
+   * new code.
+   */
   readonly isDecided: boolean;
 }
 
 export interface ComparedCode {
   readonly ofPlan: DesiredState["code"];
-  /** Parts of a sentence, for the differences that stop a plain resume. */
+  /** Phrases that describe the differences which block a plain resume. */
   readonly blocking: readonly string[];
-  /** The versions of the run, once this one is accepted with that revision. */
+  /** Returns the run's list of versions after this code is accepted at the given revision. */
   versions(revision: number): CodeVersion[];
 }
 
@@ -85,7 +88,7 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   };
 }
 
-/** The hash of the function alone, as long as no other file belongs to the code. */
+/** Combines the function's hash with the hashes of its scripts. Without scripts, the function's hash is unchanged. */
 function hashOf(ofFunction: string, { files, cwd, survey }: CodeRequest): string {
   if (files.scripts.length === 0) return ofFunction;
   const parts = files.scripts.map((path) => {

@@ -1,5 +1,5 @@
-// Compares the arguments of a map with those of the run in its folder, and says in words how they
-// differ. Keys are made only if the checksums of the two differ.
+// Compares a map's inputs with those of the stored run, and describes the differences. Calls are matched by
+// key only if the checksums differ.
 
 import type { Move } from "@acme/runs";
 import {
@@ -22,9 +22,9 @@ import { formerMapOf } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
-  /** Parts of a sentence; none if the calls are the same, in the same order. */
+  /** Phrases that describe the differences. Empty if the calls and their order are the same. */
   readonly differences: readonly string[];
-  /** The stored inputs have to be replaced. */
+  /** Whether the stored inputs must be replaced. */
   readonly isRevised: boolean;
 }
 
@@ -92,12 +92,12 @@ export async function compareInputs(
     differences.unshift(...changes);
   }
   const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
-  // Equal calls may have got other labels, such as a new index of a data frame.
+  // Labels can change even if the calls do not, for example when a data frame gets a new index.
   const isRevised = differences.length > 0 || hasOtherKeys || inputs.layout.isLabelled === true;
   return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };
 }
 
-/** @param counts - if the number of calls has changed */
+/** @param counts - describes the old and new number of calls, if they differ */
 function differencesOf(matched: MatchedCalls, counts: string | undefined): string[] {
   const { added, returned, dropped, firstChanged } = matched;
   const texts = [
@@ -109,7 +109,10 @@ function differencesOf(matched: MatchedCalls, counts: string | undefined): strin
   return [`${texts.join(", ")} (${counts ?? `call ${firstChanged} has other arguments`})`];
 }
 
-/** For a map from Python: how the first new call differs from the first removed one, if that is hard to see. */
+/**
+ * For a Python map, explains how the first added call differs from the first removed call, if that is not
+ * obvious.
+ */
 function replacedInput(
   sides: Omit<StoredSide, "move"> & { readonly before: Inputs; readonly now: Inputs },
   { ids = [], added, dropped }: MatchedCalls,
@@ -137,7 +140,7 @@ async function sharedChanges(
     return isSame ? [] : ["the shared arguments have changed"];
   }
   const [was, is] = [sharedReferences(before), sharedReferences(now)];
-  // One that is shared on one side only has been added or removed, or is now spread.
+  // A name that appears on only one side was added, removed, or changed between shared and per-call.
   const names = Object.keys({ ...was, ...is });
   return names.flatMap((name) =>
     was[name] === is[name] ? [] : changedArgument(name, [was[name] ?? "", is[name] ?? ""], pickled),

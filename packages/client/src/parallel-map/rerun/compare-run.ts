@@ -1,5 +1,5 @@
-// Compares a map with the run in its folder: gathers what the pure plan needs, and says whether a plain
-// resume has to be refused. Reads the folder and changes nothing.
+// Compares a map with the run in its folder, without changing anything. Gathers the input for `plan`, and
+// decides whether a plain resume must be rejected.
 
 import {
   type CallState,
@@ -29,15 +29,15 @@ import { runsStoredModules } from "./python-files.js";
 import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
 import { type Code, isRestored, storedPickled } from "./stored-code.js";
 
-/** A map, packed, and what its folder holds. */
+/** A serialized map and the state of its run. */
 export interface ComparisonInput {
   readonly map: MapInFolder;
   readonly code: Code;
   readonly inputs: EncodedInputs;
   readonly state: RunState;
-  /** Also the removed ones. */
+  /** The state of every call, including removed calls. */
   readonly calls: readonly CallState[];
-  /** Every call is to be made again, because results are to be stored in another way. */
+  /** True if every call must be recomputed because the storage format changes. */
   readonly redoesAll: boolean;
   readonly hashElsewhere: HashFiles;
 }
@@ -49,11 +49,11 @@ export interface Comparison {
   readonly codeFiles: CodeFiles;
   readonly record: FileRecord;
   readonly files: RunFiles;
-  /** When the files were looked at. */
+  /** When the files were inspected. */
   readonly lookedMs: number;
-  /** Why the run cannot go on unless it is updated. */
+  /** The error to throw if the run cannot continue without an update. */
   readonly refusal: Error | undefined;
-  /** The same plan for other results, once these have been looked at more closely. */
+  /** Recomputes the plan after the stored results have been verified. */
   planFor(calls: readonly CallState[]): Plan;
 }
 
@@ -94,7 +94,8 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     hashElsewhere,
   });
   files.needed.refuseMissing(map.cwd);
-  // Without a result there is nothing to mix, so a first attempt that failed does not block its correction.
+  // A run without results is always updated: nothing can get mixed, and a failed first session must not
+  // block the fix.
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
   const { survey } = files;
@@ -107,7 +108,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     code: code.ofPlan,
     update: updates,
     acceptsNewCode: acceptNewCode,
-    // In a notebook the next cell uses the numbers, whatever a warning said.
+    // Be strict with Python maps, since a notebook's next cell uses the results regardless of warnings.
     isStrict: now !== undefined && !isRestored(map.fn),
     redo,
   };
@@ -139,7 +140,11 @@ function activeUntil({ journal }: RunState, results: ReadonlyMap<number, StoredR
   return untilMs;
 }
 
-/** @throws ArgumentError for a number that no call has */
+/**
+ * Returns the numbers of the calls that must be recomputed on request.
+ *
+ * @throws ArgumentError for an unknown call number
+ */
 function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsComparison): Set<number> {
   const { redo = [] } = map.options.resume ?? {};
   if (map.inputs.isLazy || (redo.length === 0 && !redoesAll)) return new Set();
@@ -149,7 +154,7 @@ function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsCompariso
   throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again`);
 }
 
-/** Another version of the code is harmless while no result counts. */
+/** Returns the error that blocks a plain resume, if any. Changed code is allowed if there are no valid results. */
 function refusalOf(
   { map, state, calls: stored }: ComparisonInput,
   { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,

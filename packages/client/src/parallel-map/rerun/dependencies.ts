@@ -1,6 +1,6 @@
-// The files that the calls of a map are known to depend on before they run: those that their arguments name,
-// those in folders that they name, and declared ones. Many calls may share many files, so those are kept as
-// groups, and each group is looked at once. Whether they have changed is for the plan to say.
+// Collects the files that calls are known to depend on before they run: files and folders named by their
+// arguments, and declared files. Since many calls may share many files, these are kept in groups, and each
+// group is inspected once. The plan decides whether they have changed.
 import { hash } from "node:crypto";
 import { join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -29,39 +29,42 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 
-/** The mode of a folder in which everybody may create files, and delete only their own. */
+/** The mode bits of a world-writable, sticky folder such as `/tmp`. */
 const openToAll = 0o1002;
 
-/** Where the files are looked up and noted. */
+/** The recorded and current state of the run's files. */
 interface Looking {
   readonly record: FileRecord;
   readonly survey: FileSurvey;
   readonly observations: Observations;
-  /** Scripts and data count as code, also where a call names them. */
+  /** Scripts and their data count as code, even if a call's arguments name them. */
   readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
 }
 
-/** The table keeps the old times of a file that was only touched or copied before the plan. */
+/**
+ * Whether a file really changed. Timestamps are not enough, since the table keeps the old time of a file
+ * that was only touched or copied.
+ */
 const isRewritten = (before: FileVersion, now: FileVersion): boolean =>
   !hasSameSizeAndTime(before, now) && !hasSameContent(before, now);
 
 export class Dependencies {
-  /** By position, for the calls that declare any. */
+  /** The declared outputs, by call position. */
   readonly products = new Map<number, readonly FilePattern[]>();
   /** Folders that are not watched, because they have too many files. */
   readonly largeFolders = new Set<string>();
   /** Folders such as `/tmp`, in which the files of other programs come and go. */
   readonly temporaryFolders = new Set<string>();
-  /** Each group, and how many calls have it. */
+  /** The number of calls that use each group, or Infinity for groups shared by all calls. */
   readonly uses = new Map<FileGroup, number>();
   readonly #map: MapDefinition & { readonly cwd: string };
   readonly #looking: Looking;
   readonly #ofCode: ReadonlySet<string>;
-  /** What all calls get. */
+  /** The groups that every call depends on. */
   #shared: readonly FileGroup[] = [];
-  /** By position, for the calls that have any. */
+  /** The per-call groups, by position. */
   readonly #own = new Map<number, readonly FileGroup[]>();
-  /** Undefined for a folder that is not watched. */
+  /** The group for each path. The value is undefined for a folder that is not watched. */
   readonly #ofPath = new Map<string, FileGroup | undefined>();
   readonly #ofPattern = new Map<string, FileGroup>();
   #folderRoom: number = rerunLimits.folderFiles;
@@ -73,7 +76,7 @@ export class Dependencies {
   }
 
   /**
-   * Looks at the files of all calls.
+   * Inspects the files of all calls.
    *
    * @returns the needed files, some of which may be missing
    */
@@ -81,7 +84,7 @@ export class Dependencies {
     const { fn, inputs, cwd } = this.#map;
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
-    // A command gets only what its words use.
+    // A command sees only the arguments that appear in its command line.
     const shared = commandSpec(fn) === undefined ? inputs.shared : this.#looking.code.folders;
     const values = count > 0 ? shared : [];
     this.#shared = this.#sharedGroups(
@@ -97,7 +100,7 @@ export class Dependencies {
       if (own.length > 0) this.#own.set(at, own);
       for (const group of own) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
       if (call.makes.length > 0) this.products.set(at, call.makes);
-      // Looking at files blocks, and Ctrl-C has to get through.
+      // File access is synchronous, so yield regularly to let Ctrl-C be handled.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
     }
     return needed;
@@ -108,7 +111,7 @@ export class Dependencies {
     return own === undefined ? this.#shared : [...own, ...this.#shared];
   };
 
-  /** The single files become one group, which is compared once for all calls. */
+  /** Merges individual files into one group, which is compared once for all calls. */
   #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
     const { survey, code } = this.#looking;
     const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
@@ -144,7 +147,8 @@ export class Dependencies {
 
   #folderGroup(folder: string): FileGroup | undefined {
     const { survey, observations } = this.#looking;
-    // `.` and `/` hold the whole project, with the logs and notes that change all the time.
+    // Skip folders such as `.` and `/` that contain the whole project, whose logs and notes change
+    // constantly.
     const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
     if (holdsProject || observations.appeared.has(folder) || statOf(join(folder, ".acme"))) {
       return undefined;
@@ -181,7 +185,7 @@ export class Dependencies {
     return group;
   }
 
-  /** By position: says which declared output of a call has been deleted. */
+  /** Returns a message, by position, for each finished call whose declared output has been deleted. */
   missingProducts(hasResult: (at: number) => boolean): Map<number, string> {
     const missing = new Map<number, string>();
     for (const [at, patterns] of this.products) {
@@ -197,7 +201,10 @@ export class Dependencies {
     return missing;
   }
 
-  /** What each call is to look at. Doing so costs a `stat` per file, before and after the call. */
+  /**
+   * The shared files and folders that each call watches. This costs one `stat` per file before and after
+   * the call.
+   */
   get perCall(): Pick<WatchedFiles, "shared" | "folders"> {
     const shared = this.#shared.flatMap(({ kind, files }) => (kind === "folder" ? [] : files));
     const folders = [...this.uses].flatMap(([{ kind, listing = "" }, uses]) =>
@@ -207,9 +214,9 @@ export class Dependencies {
   }
 
   /**
-   * What has changed among the files that no call has looked at, as a worker would have recorded it.
+   * Returns the changes to files that no call watched, in the form that a worker would have recorded.
    *
-   * @param untilMs - later changes came after the calls
+   * @param untilMs - changes after this time are ignored, since no call was running
    */
   unwatchedChanges(untilMs: number): Pick<FilesLine, "appeared" | "changed"> {
     const { record, survey } = this.#looking;
@@ -221,7 +228,8 @@ export class Dependencies {
       const isWatched = kind === "folder" ? folders.has(listing) : !isShared || watched?.shared[0];
       if (kind === "needed" || (watched !== undefined && isWatched)) continue;
       if (kind === "folder" && table.latest(listing) === undefined) {
-        // Earlier versions listed no folders, so there it may be as old as the run.
+        // Earlier releases did not record folders, so in their runs an unrecorded folder is not necessarily
+        // new.
         if (watched !== undefined) appeared.push(listing.slice(0, -2));
         continue;
       }

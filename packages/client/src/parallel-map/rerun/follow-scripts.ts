@@ -1,5 +1,5 @@
-// Follows scripts to the scripts that they source, import or run by a literal name, by reading their text.
-// Knows no language and no command.
+// Finds, transitively, the scripts that a script sources, imports or runs by a literal name. The rules for
+// each language are in script-languages.ts.
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -21,21 +21,21 @@ import {
 } from "./script-places.js";
 import { interpreterNamed, ownName } from "./shell-scripts.js";
 
-/** Where a text looks for files. */
+/** The context in which a script's file names are resolved. */
 interface Scope {
-  /** The file that has the text; undefined for a command line. */
+  /** The script's path, or undefined for a command line. */
   readonly path: string | undefined;
   readonly language: LanguageName;
-  /** The working directory, and before it the folders that scripts have entered. */
+  /** The folders that scripts have changed into, most recent first, followed by the working directory. */
   readonly folders: readonly string[];
   /** Where Python looks for modules. */
   readonly libraries: readonly string[];
 }
 
 export class ScriptFollower {
-  /** The files that were given, and all that they lead to. */
+  /** The initial files and all files reachable from them. */
   readonly found = new Set<string>();
-  /** Files that one of the texts writes. */
+  /** Files that any of the scripts writes. */
   readonly written = new Set<string>();
   readonly #cwd: string;
   readonly #libraries: readonly string[];
@@ -50,20 +50,21 @@ export class ScriptFollower {
     this.#follows = follows;
   }
 
-  /** @param commands - texts for a shell */
+  /** Follows the given script files and shell command lines. */
   follow(files: readonly string[], commands: readonly string[] = []): this {
     const folders = [this.#cwd];
     const libraries = this.#libraries;
     const start = { path: undefined, language: "shell", folders, libraries } as const;
-    // They come with their libraries: a module of a package is not imported from its own folder.
+    // Treat these as imported by Python, so that their folders are not added to the module path. That would
+    // be wrong for a module in a package.
     for (const path of files) this.#add(path, { ...start, language: "python" }, undefined);
     for (const text of commands) this.#read(text, start);
-    // Breadth first, so that the limit leaves out the farthest.
+    // Search breadth first, so that the file limit drops the most distant scripts.
     do {
       for (let scope = this.#unread.shift(); scope; scope = this.#unread.shift()) {
         this.#read(textOf(scope.path as string), scope);
       }
-      // Only now, since any script may have added to the one search path that MATLAB has.
+      // Resolve MATLAB calls last, since any script may have extended MATLAB's global search path.
       for (const path of this.#matlab.calledFiles()) {
         if (this.#hasRoom && !isInstalled(path, this.#cwd)) this.#add(path, start, "matlab");
       }
@@ -71,7 +72,7 @@ export class ScriptFollower {
     return this;
   }
 
-  /** @param fallback - the language, unless the file tells */
+  /** @param fallback - the language to assume if neither the extension nor a shebang identifies it */
   #add(path: string, from: Scope, fallback: LanguageName | undefined): void {
     if (this.found.has(path)) return;
     this.found.add(path);
@@ -98,7 +99,7 @@ export class ScriptFollower {
         ]) as [string[], string[]];
         scope = { ...scope, folders, libraries };
       } else if (mention.does === "writes") {
-        // `$OUT/fit.R` is likelier a copy of the script than the script.
+        // Ignore computed names: `$OUT/fit.R` is more likely a copy than the script itself.
         const paths = mention.name.includes(computed) ? [] : this.#pathsOf(mention.name, scope);
         for (const path of paths.filter(isFile).slice(0, 1)) this.written.add(path);
       } else this.#load(mention, scope);
@@ -120,7 +121,7 @@ export class ScriptFollower {
       .flatMap((one) => endings.map((ending) => one + ending))
       .find(isFile);
     if (path === undefined || !this.#hasRoom || isInstalled(path, this.#cwd)) return;
-    // A compiled program may be built by the script that runs it, and JSON is data.
+    // Skip compiled programs, which the script may build itself, and JSON files, which are data.
     const isCode = mention.does === "runs" ? isScriptText(path) : !path.endsWith(".json");
     if (isCode) this.#add(path, scope, mention.does === "runs" ? undefined : language);
   }
@@ -142,7 +143,7 @@ export class ScriptFollower {
   }
 }
 
-/** Where R's `here()` begins: the nearest folder that is marked as a project. */
+/** Finds the root that R's `here()` uses: the nearest folder with a project marker. */
 function projectRoots(cwd: string): string[] {
   const marks = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
   for (let folder = cwd; folder !== dirname(folder); folder = dirname(folder)) {
@@ -151,7 +152,10 @@ function projectRoots(cwd: string): string[] {
   return [];
 }
 
-/** Whoever runs an unreadable file will say so. */
+/**
+ * Returns a file's text, or an empty string if it is too large or unreadable. Read errors surface when the
+ * script runs.
+ */
 export function textOf(path: string): string {
   const isSmall = (stampOf(path)?.bytes ?? 0) <= scriptLimits.readBytes;
   return isSmall ? orElse(() => readFileSync(path, "utf8"), "") : "";

@@ -17,13 +17,16 @@ export class MatlabPath {
     for (const folder of folders) this.#folders.add(folder).add(join(folder, "private"));
   }
 
-  /** A folder with its subfolders, as `genpath` gives them. */
+  /** Adds a folder and its subfolders to the path, as `genpath` does. */
   addTree(folder: string): void {
     const scripts = filesInFolder(folder)?.filter((name) => name.endsWith(".m")) ?? [];
     for (const name of scripts) this.#folders.add(dirname(join(folder, name)));
   }
 
-  /** Of several files with one name, all count: which of them runs depends on the order of the path. */
+  /**
+   * Returns the files of the called functions. All files with a matching name count, since the path order
+   * decides which one runs.
+   */
   calledFiles(): string[] {
     const calls = [...this.#names].map((name) => name.split("."));
     return [...this.#folders].flatMap((folder) =>

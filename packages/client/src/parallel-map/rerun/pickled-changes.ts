@@ -4,7 +4,7 @@ import { isAbsolute, resolve } from "node:path";
 import type { PickledFunction } from "@acme/protocol";
 import { firstOf } from "@acme/runs";
 
-/** The function of a run, and that of the map which is compared with it. */
+/** The function stored with a run, and the function of the current map. */
 export interface PickledPair {
   readonly before: PickledFunction;
   readonly now: PickledFunction;
@@ -12,12 +12,13 @@ export interface PickledPair {
 
 type Details = Readonly<Record<string, string>> | undefined;
 
-/** The parts of the code that differ, as parts of a sentence. */
+/** Returns phrases that describe the changed parts of the code. */
 export function changedParts({ before, now }: PickledPair): string[] {
   const [was, is] = [before.parts, now.parts];
   return Object.keys({ ...is, ...was }).flatMap((name) => {
     if (was[name] === is[name]) return [];
-    // A variable comes or goes with an edit of a function, which is named. A setting has no such cause.
+    // Skip added and removed variables: they result from an edited function, which is reported itself.
+    // Settings are always reported.
     const isVariable = !name.includes(" ");
     if (isVariable && !(Object.hasOwn(was, name) && Object.hasOwn(is, name))) return [];
     return changeText(name, before.details?.[name], now.details?.[name]);
@@ -62,7 +63,7 @@ function changeText(name: string, before: Details, now: Details): string {
     inner.startsWith(`${outer}.`) || inner.startsWith(`${outer}[`);
   const paths = Object.keys({ ...now, ...before }).filter((path) => before[path] !== now[path]);
   const isInBoth = (path: string) => path in before && path in now;
-  // Of an attribute that was added or removed, the attributes below it are of no interest.
+  // If an attribute was added or removed, omit the attributes nested in it.
   const named = paths.filter((path) => !paths.some((one) => !isInBoth(one) && isBelow(path, one)));
   const innermost = named.filter((path) => !named.some((other) => isBelow(other, path)));
   const names = innermost.filter((path) => !path.startsWith(".__")).map((path) => name + path);

@@ -1,5 +1,5 @@
-// The function and inputs of a map that Python has pickled, and the same map as version 0.3.0 would
-// have described it, by which the runs of that version are recognized.
+// Builds the function of a map that Python has pickled. Also keeps the map's description in the format of
+// version 0.3.0, which is needed to recognize runs of that version.
 import type { PickledMap } from "@acme/protocol";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { searchedByKernel } from "../../python/interpreter.js";
@@ -8,7 +8,7 @@ import type { Inputs } from "../inputs/inputs.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 
 interface FormerMap {
-  /** Undefined if that version could not have run this code. */
+  /** The code's fingerprints, or undefined if version 0.3.0 could not have run this code. */
   readonly parts: Readonly<Record<string, string>> | undefined;
   readonly inputs: Inputs;
 }
@@ -30,5 +30,5 @@ export function pickledFunction(map: PickledMap): AnyFunction {
   return fn;
 }
 
-/** Undefined unless the function's run was begun by version 0.3.0. */
+/** Returns the map in the format of version 0.3.0, or undefined if its run was not started by that version. */
 export const formerMapOf = (fn: AnyFunction): FormerMap | undefined => formerMaps.get(fn);

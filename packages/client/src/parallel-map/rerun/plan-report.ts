@@ -1,5 +1,5 @@
-// A plan as users get it: as an object, and as lines that end with what is watched and what is not.
-// Decides nothing.
+// Presents a plan to users, as an `UpdatePlan` object and as text that also lists what is checked for
+// changes.
 import { type FileGroup, firstOf, isOlderRevision, planText, type RunFile } from "@acme/runs";
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
@@ -21,21 +21,21 @@ export interface UpdatePlan {
   readonly unfinished: number;
   /** Number of calls that are no longer among the inputs. */
   readonly removed: number;
-  /** What makes the results that stay, or those to come, doubtful. */
+  /** Reasons to doubt the kept results or the results still to be computed. */
   readonly warnings: readonly string[];
-  /** The kinds of things whose changes are noticed, in words. */
+  /** Descriptions of what is checked for changes. */
   readonly watched: readonly string[];
-  /** The kinds of things whose changes are not. */
+  /** Descriptions of what is not checked for changes. */
   readonly notWatched: readonly string[];
 }
 
 export interface PlanReport {
   readonly plan: UpdatePlan;
-  /** The counts, and then what is watched. */
+  /** The plan as text: the counts, then what is and is not checked. */
   readonly lines: readonly string[];
 }
 
-/** @param run - with the patterns that are to be ignored */
+/** @param run - supplies the ignore patterns */
 export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
   const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
   const habits = pending.length === 0 ? [] : batchHabitWarnings(map, compared.codeFiles);
@@ -63,7 +63,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
   };
 }
 
-/** Dask's workers are not asked what they open. */
+/** Whether the files that calls open are recorded. This is done for Python functions, except on Dask's workers. */
 const isObserved = ({ fn, options }: MapInFolder): boolean =>
   pythonFacts(fn) !== undefined && typeof options.python === "string";
 

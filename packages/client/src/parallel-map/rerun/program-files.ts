@@ -1,5 +1,5 @@
-// The files that belong to the code of a command: what its fixed words name, and the scripts that those run.
-// Programs are not observed, so this goes by their text.
+// Finds the code files of a command: the files named by its constant arguments, and the scripts that those
+// run. File access by programs is not traced, so this relies on reading the scripts.
 
 import { basename, delimiter, dirname, resolve } from "node:path";
 import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
@@ -9,12 +9,13 @@ import { computed, isFile, isFolder, isInstalled, moduleFiles } from "./script-p
 export function programFiles(spec: CommandSpec) {
   const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
-  // Runs have always been refused after an edit of these; of the others a plain resume only warns.
+  // Editing these direct scripts and their Python imports blocks a plain resume, as in earlier releases.
+  // Editing other scripts only causes a warning.
   const imports = new ScriptFollower(folder, libraries, ({ does }) => does === "imports");
   const direct = imports.follow(scripts.filter((path) => path.endsWith(".py"))).found;
   for (const path of scripts) direct.add(path);
   const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, shellTexts);
-  // A further script that the program writes is one of its outputs.
+  // An indirectly referenced script that the program writes is an output, not code.
   const sourced = [...found].filter((path) => !direct.has(path) && !written.has(path));
   const code = [...direct, ...sourced];
   return {
@@ -29,12 +30,15 @@ export function programFiles(spec: CommandSpec) {
 
 const isFixed = (template: Template): boolean => template.every((part) => typeof part === "string");
 
-/** A word with a place names no file here; the other words of `sh -c` do. */
+/**
+ * Marks placeholders as computed. A word with a placeholder then names no file, but the rest of an `sh -c`
+ * script still can.
+ */
 const fixed = (template: Template): string =>
   template.map((part) => (typeof part === "string" ? part : computed)).join("");
 
 function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec) {
-  // With a folder of its own for each call, these are files of the calls.
+  // If each call has its own working directory, relative paths name per-call files, not code.
   const folder = resolve(defaultCwd, cwd !== null && isFixed(cwd) ? cwd.join("") : "");
   const isOwnFolder = cwd !== null && !isFixed(cwd);
   const words = [...args, ...env.map(([, value]) => value)].map(fixed);
@@ -44,7 +48,8 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
       .map((path) => resolve(folder, path));
   const logPath = resolve(folder, fixed(log ?? []));
   const files = pathsOf(words).filter((path) => isFile(path) && path !== logPath);
-  // Each call looks at the folders in its other words. Variables name those of libraries and scratch files.
+  // Use only constant arguments. Folders with placeholders are watched per call, and environment variables
+  // usually name library or scratch folders.
   const namedFolders = pathsOf(args.filter(isFixed).map(fixed)).filter(
     (path) => isFolder(path) && !isInstalled(`${path}/`, folder),
   );

@@ -1,5 +1,5 @@
-// The user's modules that a Python function is known to import before it runs, as its interpreter has found
-// them. Those that its calls really import are recorded by the workers.
+// Lists the user's modules that a Python function is known to import before it runs, as found by its
+// interpreter. Workers record the modules that calls actually import.
 
 import { delimiter, dirname, resolve } from "node:path";
 import type { PythonTarget } from "../../python/python-facts.js";
@@ -15,17 +15,24 @@ import { ScriptFollower } from "./follow-scripts.js";
 import { moduleFiles } from "./script-places.js";
 import { isRestored } from "./stored-code.js";
 
-/** An edit of a neighbour has always stopped a plain resume; that of any other module only warns. */
+/**
+ * Returns the modules to store. Neighbouring modules are also listed as `scripts`, so editing them blocks a
+ * plain resume; other edits only cause a warning.
+ */
 export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
   const found = modulesOf.get(target) ?? neighboursByText(target);
   const scripts = found.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
-  // A kernel's other modules are stored in case a call imports them, and count only if one does.
+  // The kernel's other modules are stored in case a call imports them, but count as code only if that
+  // happens.
   const loaded = target.type === "source" ? target.source.pickled?.modules : undefined;
   const others = Object.values(loaded ?? {}).map((path) => resolve(path));
   return { scripts, modules: [...new Set([...found.map(({ path }) => path), ...others])] };
 }
 
-/** Where this machine has no Python to ask, as with Dask's workers, the text is followed as a program's is. */
+/**
+ * Finds imports by reading the source. Used if this machine has no Python interpreter, as may happen with
+ * Dask's workers.
+ */
 function neighboursByText(target: PythonTarget): UsersModule[] {
   const own = sourceFile(target);
   const searched = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
@@ -38,7 +45,7 @@ function neighboursByText(target: PythonTarget): UsersModule[] {
   return others.map((path) => ({ path, isNeighbour: true }));
 }
 
-/** Whether a function that is pickled, or named by its module, is resumed from the texts that its run has stored. */
+/** Whether a pickled or `module:name` function resumes with the module sources stored in its run. */
 export function runsStoredModules({ fn, options }: Pick<MapDefinition, "fn" | "options">): boolean {
   const { update, plan, acceptNewCode } = options.resume ?? {};
   const takesFiles = update || plan || acceptNewCode;

@@ -1,5 +1,5 @@
-// Makes a map again from the records of its run: function, inputs and options, also in a project that has
-// moved. Loading the function executes its code. Changes nothing in the folder.
+// Restores a map's function, inputs and options from its run, even if the project has moved. Loading the
+// function executes its code. The run folder is not modified.
 
 import { expectKind } from "@acme/protocol";
 import {
@@ -47,7 +47,7 @@ export const whichMapNames = Object.keys({
 export interface RestoredMap {
   readonly fn: (...args: never[]) => unknown;
   readonly inputs: Inputs;
-  /** Where its calls read relative paths. */
+  /** The working directory of the calls. */
   readonly cwd: string;
   /** Where results go, and the resources, limits and retries that the run had. */
   readonly options: ComputeMapOptions;
@@ -62,7 +62,7 @@ async function storedFunction(
     if (error instanceof FunctionShipError) throw error;
     throw new NoRunError(paths.folder, "its function cannot be read", error);
   });
-  // A bound function that was given another name arrives without it.
+  // A renamed bound function loses its name in serialization.
   if (fileNameOf(fn) !== run.name) Object.defineProperty(fn, "name", { value: run.function });
   return fn;
 }
@@ -97,8 +97,8 @@ export async function restoreRun(
 }
 
 /**
- * Like {@link restoreRun}, with the modules as they were submitted. For a process that does nothing else: it
- * cannot load their files afterwards.
+ * Like {@link restoreRun}, but uses the module sources stored at submission. Use it only in a dedicated
+ * process, which can no longer load the current versions of those modules.
  */
 export async function restoreSubmitted(dir: string, which: WhichRun): Promise<RestoredMap> {
   const storedRun = await findRun(dir, which);
@@ -124,7 +124,11 @@ export async function workingFolderOf(dir: string, which: WhichRun = {}): Promis
   return workingFolder(run.place, paths.folder);
 }
 
-/** @throws NoRunError if they were too large to be kept, or are damaged */
+/**
+ * Reads the stored inputs of a run.
+ *
+ * @throws NoRunError if the inputs were too large to store, or are damaged
+ */
 export async function restoreInputs(
   storedRun: StoredRun,
   how: InputsReading = {},
@@ -135,7 +139,7 @@ export async function restoreInputs(
 }
 
 /**
- * Makes sure, before a map is stored, that another process could make it again.
+ * Checks, before a map is stored, that another process could restore it.
  *
  * @throws NoRunError if its inputs are too large to be stored; FunctionShipError
  */

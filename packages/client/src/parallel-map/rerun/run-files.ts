@@ -1,5 +1,5 @@
-// Gathers what a plan has to know of files: the run's records, the files that the calls of a map name, and how
-// all those are now. It is done before calls are made, and again afterwards. Writes nothing.
+// Gathers the facts about files that a plan needs: the recorded and current state of the files that calls
+// use. This is done both before and after the calls run.
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { filesOf } from "@acme/calls";
@@ -32,7 +32,10 @@ import { Dependencies } from "./dependencies.js";
 
 export type MapInFolder = MapDefinition & { readonly cwd: string };
 
-/** Translates the paths that calls have recorded in another working directory, where those files are here. */
+/**
+ * Reads the file accesses that calls recorded. Paths from another working directory are translated if the
+ * file exists at the new location.
+ */
 export function observationsOf({ paths }: StoredRun, cwd: string): Promise<Observations> {
   const moves = new Map<string, Move | undefined>();
   return readObservations(paths, (from) => {
@@ -54,9 +57,9 @@ interface FilesRequest {
   readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
   /** When a call of the run may last have been running. */
   readonly activeUntilMs: number;
-  /** Calls have run since the files that none of them looks at were last compared. */
+  /** Whether calls have run since the last check of the files that no call watches. */
   readonly hasUnwatchedCalls: boolean;
-  /** Undefined: a large file that was touched counts as changed. */
+  /** Hashes large files. If undefined, a large file with a new timestamp counts as changed. */
   readonly hashElsewhere: HashFiles | undefined;
 }
 
@@ -65,12 +68,12 @@ export interface RunFiles {
   readonly dependencies: Dependencies;
   readonly needed: NeededFiles;
   readonly facts: FileFacts;
-  /** The part of what a map asks for that is about files. */
+  /** The file-related fields of the plan's `DesiredState`. */
   readonly ofMap: Pick<
     DesiredState,
     "groupsAt" | "missingProducts" | "products" | "shown" | "spell"
   >;
-  /** What the owner of the run is to add to the lines of workers. */
+  /** File changes that no worker recorded, which the owner must record. */
   readonly unrecorded: readonly FilesLine[];
 }
 
@@ -85,7 +88,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
   let count = 0;
   for (const [path, version] of observations.reads()) {
     survey.lookAt(path);
-    // The table keeps only the hashes that somebody has asked for.
+    // Look the hash up so that it is retained, since the table keeps only hashes that were used.
     record.table.withHash(path, version);
     if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
   }
@@ -118,8 +121,9 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
 }
 
 /**
- * Nobody knows who has changed these files. They are taken for output if there are enough of them for most calls
- * to have written one, or if they changed during an earlier revision too. Otherwise they stay input.
+ * Classifies changes to unwatched files, whose writer is unknown. The files count as outputs if there are
+ * enough for most calls to have written one, or if they also changed during an earlier revision. Otherwise
+ * they count as edited inputs.
  */
 function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
   const { map, storedRun, activeUntilMs, results, observations } = request;
@@ -142,7 +146,10 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
   ].filter((one) => one.appeared.length + one.changed.length > 0);
 }
 
-/** Calls that were removed from the inputs and are back: others may have overwritten their outputs. */
+/**
+ * Inspects the outputs of calls that were removed and then added again, since other calls may have
+ * overwritten them.
+ */
 function productsOfReturning(
   { map, calls, results, observations }: FilesRequest,
   dependencies: Dependencies,

@@ -1,5 +1,5 @@
-// The languages whose scripts are followed: how a file in each is recognised, what its comments are, and how
-// it names other scripts. Does not look at files.
+// The rules for following scripts in each language: how to recognize its files, its comments, and its
+// references to other scripts.
 import { scriptLimits } from "@acme/calls";
 import { computed, type LanguageName, type Mention } from "./script-places.js";
 import { ownName, shellMentions } from "./shell-scripts.js";
@@ -7,19 +7,19 @@ import { ownName, shellMentions } from "./shell-scripts.js";
 interface Language {
   readonly extension: RegExp;
   readonly comment: RegExp;
-  /** What a name may leave out. */
+  /** Suffixes that a reference may omit. */
   readonly endings?: readonly string[];
-  /** Relative names begin at the script, and not in the working directory. */
+  /** If true, relative names are resolved against the script's folder instead of the working directory. */
   readonly isBeside?: true;
   readonly rules: readonly Rule[];
 }
 
-/** @param text - without comments */
+/** Finds references in source text from which comments have been removed. */
 type Rule = (text: string) => Mention[];
 
 const literal = /"((?:\\.|[^"\\\n])*)"|'((?:\\.|[^'\\\n])*)'/g;
 
-/** The arguments that begin at a place in a text, up to the closing parenthesis or the end of the statement. */
+/** Splits the arguments that begin at `start`, up to the closing parenthesis or the end of the statement. */
 function argumentsAt(text: string, start: number, isEnclosed: boolean): string[] {
   const found = [""];
   let depth = 0;
@@ -39,7 +39,7 @@ const literalsIn = (expression: string): string[] =>
     (double ?? single ?? "").replaceAll(/[$#]\{[^}]*\}|\$\([^)]*\)|\$[\w:]+/g, computed),
   );
 
-/** The name that an expression such as `file.path(dir, "R", "fit.R")` gives. */
+/** Derives a path from an expression such as `file.path(dir, "R", "fit.R")`. */
 function nameOf(expression: string): string {
   if (/^(?:__file__|__FILE__|@__FILE__|__filename|\$0)$/.test(expression)) return ownName;
   const parts = literalsIn(expression);
@@ -49,17 +49,20 @@ function nameOf(expression: string): string {
   return startsLiteral && !/__dir__|__FILE__/.test(expression) ? name : `${computed}/${name}`;
 }
 
-/** The arguments of each call of these functions; `start` ends with the parenthesis, if there is one. */
+/**
+ * Returns the arguments of each call that matches `start`. The pattern must include the opening
+ * parenthesis, if there is one.
+ */
 const callsOf = (start: RegExp, text: string): string[][] =>
   Array.from(text.matchAll(new RegExp(`(?<![\\w.$])(?:${start.source})`, "gm")), (match) =>
     argumentsAt(text, match.index + match[0].length, match[0].endsWith("(")),
   );
 
-/** R's functions take their file by name too. */
+/** Finds a named file argument, such as `file = …` in R. */
 const fileArgument = (args: readonly string[]): string | undefined =>
   args.find((one) => /^(?:file|input|con|to)\s*=/.test(one));
 
-/** Functions whose first argument names a file or folder. */
+/** Creates a rule for functions whose first argument names a file or folder. */
 const naming =
   (does: "loads" | "enters", start: RegExp): Rule =>
   (text) =>
@@ -67,18 +70,18 @@ const naming =
       return { does, name: nameOf(fileArgument(args) ?? args[0] ?? "") };
     });
 
-/** Functions that write the file that `target` picks among their arguments. */
+/** Creates a rule for functions that write a file. `target` selects the argument that names it. */
 const writing =
   (start: RegExp, target: (args: readonly string[]) => string | undefined): Rule =>
   (text) =>
     callsOf(start, text).map((args) => ({ does: "writes", name: nameOf(target(args) ?? "") }));
 
-/** `open(name, "w")`. */
+/** The rule for `open(name, "w")` and similar calls. */
 const opening = writing(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
   /^(?:mode\s*=\s*)?["'](?:[wax]|r\+)/.test(mode) ? name : undefined,
 );
 
-/** Functions that run a command, given as one text or as words. */
+/** Creates a rule for functions that run a command, given as one string or as separate words. */
 const running =
   (start: RegExp): Rule =>
   (text) =>
@@ -87,7 +90,7 @@ const running =
       return { does: "evaluates", text: literalsIn(command).join(" "), language: "shell" };
     });
 
-/** Statements whose first group is all that matters. */
+/** Creates a rule that passes the first capture group of each match to `mention`. */
 const matching =
   (statement: RegExp, mention: (found: string) => Mention): Rule =>
   (text) =>
@@ -103,12 +106,12 @@ const pythonImports: Rule = (text) =>
   [...text.replaceAll(/\\\r?\n/g, " ").matchAll(importStatements)].flatMap((statement) => {
     const [, dots = "", from, list = ""] = statement;
     const names = list.split(",").flatMap((item) => /[\w.]+/.exec(item)?.[0] ?? []);
-    // What is imported from a package may be a module of it.
+    // In `from a import b`, `b` may be a submodule.
     const modules = from === undefined ? names : ["", ...names].map((name) => `${from}.${name}`);
     return modules.map((name) => ({ does: "imports", name, dots: dots.length }) as const);
   });
 
-/** `addpath("a", genpath("b"))`, or as a command: `addpath a b`. */
+/** The rule for `addpath("a", genpath("b"))` and its command form, `addpath a b`. */
 const matlabPath: Rule = (text) => [
   ...callsOf(/addpath\s*\(/, text)
     .flat()
@@ -121,7 +124,10 @@ const matlabPath: Rule = (text) => [
     .map((name): Mention => ({ does: "enters", name })),
 ];
 
-/** Names in strings count too, since `feval` and `arrayfun` take them so. */
+/**
+ * Treats every identifier as a possible call, even inside strings, since `feval` and `arrayfun` accept
+ * function names as strings.
+ */
 const matlabCalls: Rule = (text) => [
   { does: "calls", names: [...new Set(text.match(/(?<![\w./])[A-Za-z]\w*(?:\.[A-Za-z]\w*)*/g))] },
 ];
@@ -217,10 +223,10 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
   },
 };
 
-/** What a text in that language does with other files, in the order in which it matters. */
+/** Returns a script's references to other files, in the order in which they must be processed. */
 export function mentionsIn(text: string, language: LanguageName): Mention[] {
   const { comment, rules } = languages[language];
-  // The sign of a comment means nothing inside a string.
+  // Match string literals too, so that comment markers inside them are ignored.
   const parts = new RegExp(`${literal.source}|(${comment.source})`, "gm");
   const code = text.replace(parts, (part, _double, _single, found) => (found ? " " : part));
   return rules.flatMap((rule) => rule(code));

@@ -1,36 +1,39 @@
-// How the text of a script names another file, and which file that is. The same for all languages.
-// Nothing is run, so whatever is computed is taken for the folder of the script.
+// Resolves the file names in scripts of any language to paths. Scripts are not executed, so a computed
+// prefix is assumed to be the script's folder.
 import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { stampOf, statOf } from "@acme/runs";
 
-/** Stands for a part of a name that is only known when the script runs. No path has a zero. */
+/** Marks a part of a name that is known only at run time. A real path cannot contain NUL. */
 export const computed = "\0";
 
 export type LanguageName =
   "shell" | "r" | "python" | "julia" | "matlab" | "perl" | "ruby" | "node" | "stata";
 
-/** Something that a script does with a name. */
+/** A reference from a script to a file, a folder or other code. */
 export type Mention =
-  /** `runs` is for a file that may be a compiled program; the language is for one whose name does not tell. */
+  /**
+   * A file. With `runs` it may be a compiled program. `language` is used if the file's own language cannot
+   * be detected.
+   */
   | {
       readonly does: "loads" | "runs" | "writes";
       readonly name: string;
       readonly language?: LanguageName | undefined;
     }
-  /** It changes to that folder, or looks for libraries there. */
+  /** The script changes into this folder or adds it to a search path. */
   | { readonly does: "enters"; readonly name: string; readonly withSubfolders?: boolean }
-  /** MATLAB finds a function or script by its bare name, so each name may be that of a file. */
+  /** Identifiers in MATLAB code, each of which may name a function or script file. */
   | { readonly does: "calls"; readonly names: readonly string[] }
-  /** A Python module; `dots` are those of a relative import. */
+  /** A Python module. `dots` is the number of leading dots of a relative import. */
   | { readonly does: "imports"; readonly name: string; readonly dots: number }
-  /** Text in another language, as that of `system()` or `Rscript -e`. */
+  /** Inline code, such as the argument of `system()` or `Rscript -e`. */
   | { readonly does: "evaluates"; readonly text: string; readonly language: LanguageName };
 
 export interface Places {
-  /** That of the script. */
+  /** The script's own folder. */
   readonly folder: string;
-  /** Where other relative names are looked for, in this order. */
+  /** The folders in which relative names are searched, in order. */
   readonly folders: readonly string[];
 }
 
@@ -63,9 +66,9 @@ const ofPackages =
 const ofSystem = /^\/(?:etc|usr|opt|s?bin|lib(?:64)?|dev|proc|sys)\//;
 
 /**
- * Whether a file belongs to the machine or to an environment, as `~/.bashrc` and `venv/bin/activate` do.
+ * Whether a file belongs to the system or an environment, as `~/.bashrc` and `venv/bin/activate` do.
  *
- * @param cwd - of the project, which may lie in a folder of the system
+ * @param cwd - the project folder, which may itself be inside a system folder
  */
 export function isInstalled(path: string, cwd: string): boolean {
   if (ofPackages.test(path)) return true;

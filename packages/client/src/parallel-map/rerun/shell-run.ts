@@ -1,5 +1,5 @@
-// What `acme map` needs to know of a stored run of a Python function to call it as it was called before.
-// Reads only data, and changes nothing.
+// Reads how a stored run passed arguments to its Python function, so that `acme map` can call it the same
+// way. No stored code is executed.
 
 import { findRun } from "@acme/runs";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
@@ -8,13 +8,13 @@ import { restoreInputs } from "./restore-run.js";
 import { storedKeywords } from "./stored-code.js";
 
 interface StoredShellRun {
-  /** As `calledFromShell` was told; undefined if the run is from before that. */
+  /** The value that was passed to `calledFromShell`, or undefined for older runs that did not record it. */
   readonly namedArguments: number | undefined;
   /** The arguments of its calls; undefined if they were too large to be stored. */
   calls(): Promise<readonly unknown[][] | undefined>;
 }
 
-/** @internal @returns undefined if there is no run that can be read; computing the map says why */
+/** @internal Returns undefined if there is no readable run. Any error is reported later, when the map is computed. */
 export async function storedShellRun(
   folder: string,
   name: string | undefined,

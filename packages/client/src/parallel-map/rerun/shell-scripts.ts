@@ -1,9 +1,8 @@
-// What the text of a shell script sources, runs and writes, as far as its words are literal.
-// Does not look at files.
+// Finds the files that a shell script sources, runs and writes, where their names are literal.
 import { basename } from "node:path";
 import { computed, type LanguageName, type Mention } from "./script-places.js";
 
-/** Programs that run scripts, and their options that are followed by a script's text. */
+/** The known interpreters, with their language and the option that introduces inline code. */
 const interpreters: readonly (readonly [name: RegExp, LanguageName, inline: RegExp])[] = [
   [/^(?:ba|da|z|k)?sh$/, "shell", /^-[a-z]*c$/],
   [/^(?:Rscript|R)$/, "r", /^-e$/],
@@ -35,7 +34,7 @@ export const ownName = "$0";
 const tokens = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
 const hereDocuments = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
 
-/** @param script - without comments */
+/** Returns the file references in a shell script whose comments have been removed. */
 export function shellMentions(script: string): Mention[] {
   const mentions: Mention[] = [];
   const variables = new Map([
@@ -64,7 +63,7 @@ export function shellMentions(script: string): Mention[] {
   return [...libraries.map((name) => ({ does: "enters", name }) as const), ...mentions];
 }
 
-/** Their text is a script if an interpreter gets it, and data otherwise. */
+/** Removes here-documents. Those passed to an interpreter are added to `mentions` as code. */
 function withoutHereDocuments(script: string, mentions: Mention[]): string {
   return script.replace(hereDocuments, (...match: string[]) => {
     const [, , , rest = "", text = ""] = match;
@@ -76,7 +75,10 @@ function withoutHereDocuments(script: string, mentions: Mention[]): string {
   });
 }
 
-/** The commands of `$(…)` go to the end; `$(cd x && pwd)` and `$(realpath x)` stand for `x`. */
+/**
+ * Moves the commands in `$(…)` to the end of the script. `$(cd x && pwd)` and `$(realpath x)` are replaced
+ * by `x`.
+ */
 function withoutSubstitutions(script: string): string {
   const inner: string[] = [];
   const replace = (_: string, inParentheses?: string, inBackticks?: string) => {
@@ -108,7 +110,7 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
     return [{ does: "loads", name: first, language: "shell" }];
   }
   if (program === "cd" || program === "pushd") return [{ does: "enters", name: first }];
-  // A variable such as $PYTHON is taken for a launcher too.
+  // A variable such as $PYTHON is also treated as a launcher.
   if (launchers.has(basename(program)) || program === computed) {
     const at = args.findIndex(
       (word) => interpreterNamed(word) || /^[^-=]*(?:\/|\.\w+$)/.test(word),
@@ -127,7 +129,7 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
   return program.includes("/") ? [{ does: "runs", name: program }] : written;
 }
 
-/** Only the script counts: the words after it are its data. */
+/** Finds the script among an interpreter's arguments. Later arguments are the script's data and are ignored. */
 function interpreted(args: readonly string[], language: LanguageName, inline: RegExp): Mention[] {
   for (const [at, word] of args.entries()) {
     const next = args[at + 1] ?? "";

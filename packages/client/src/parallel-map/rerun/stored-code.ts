@@ -1,5 +1,5 @@
-// The function of a run as its folder keeps it: packed for JavaScript, and as plain data for a command
-// or a Python function, so that these do not depend on the version that stored them.
+// Stores, compares and restores the function of a run. JavaScript functions are serialized. Commands and
+// Python functions are stored as plain data, so that they do not depend on the acme version.
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -37,31 +37,33 @@ import { formerMapOf } from "./pickled-map.js";
 
 type Frames = readonly Uint8Array[];
 
-/** A function as a run knows it. */
+/** The stored form of a function. */
 export interface Code {
-  /** Of what it does: its place in its file may change. */
+  /** A hash of the code, independent of its position in the source file. */
   readonly hash: string;
   /** The hash that an earlier version of acme has recorded for the same code. */
   readonly formerHash?: string | undefined;
   readonly frames: Frames;
-  /** Of a function from Python: the fingerprints that version 0.3.0 would have given it. */
+  /** For a pickled Python function, its fingerprints in the format of version 0.3.0. */
   readonly formerParts?: PickledFunction["parts"] | undefined;
 }
 
 const restored = new WeakMap<object, Code>();
 
-/** Whether a function came out of the records of a run. */
+/** Whether a function was restored from a run. */
 export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
 
-/** Restored with the present text of their modules. */
+/** Functions that were restored with the current source of their modules. */
 const reloaded = new WeakSet<object>();
 
 /** Whether calls run the stored version of a function, and not what its files say now. */
 export const runsAsStored = (fn: AnyFunction): boolean => isRestored(fn) && !reloaded.has(fn);
 
 /**
- * @param snapshot - knows what it had captured when the run was asked for
- * @throws FunctionShipError if it cannot leave the process
+ * Serializes and hashes a function.
+ *
+ * @param snapshot - the variables that it had captured when the session was requested
+ * @throws FunctionShipError if the function cannot be serialized
  */
 export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
   const known = restored.get(fn);
@@ -79,7 +81,7 @@ export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promis
 async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
   const { [namedArgumentsMarker]: _, ...hashed } = keywords;
   const stored = await encodeValue({ target, keywords }, { refOf });
-  // The pickle of a function differs from process to process, and its fingerprints do not.
+  // Hash the fingerprints, since the pickle of a function differs between processes.
   const parts = pickledIn({ target })?.parts;
   const identity = await (parts
     ? encodeParts(parts)
@@ -99,14 +101,14 @@ const codeOf = (frames: Frames): Code => ({
   frames,
 });
 
-/** Declaring files changes no result, so they are stored but not hashed. */
+/** Serializes a command. Its declared files are stored but not hashed, since they do not affect results. */
 async function commandCode(command: CommandSpec): Promise<Code> {
   const { files: _, ...rest } = command;
   const { frames } = await encodeValue({ command });
   return { hash: createHash("sha256").update(JSON.stringify(rest)).digest("hex"), frames };
 }
 
-/** The function that a run was last computed with; its command, if it is one. */
+/** Reads the latest version of a run's function. `command` is set if it is a command. */
 async function readCode(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   move: Move | undefined,
@@ -115,7 +117,7 @@ async function readCode(
   const read = readFrames(codePath(paths, stored));
   const frames = relocate(read, import.meta.url, move);
   const bound = olderCommandFrames(frames);
-  // Only data: comparing a map with a stored run must not execute anything of that run.
+  // Decode only data, since comparing a map with a stored run must not execute that run's code.
   const data = await dataIn(bound ?? frames);
   const command = bound ? (data as CommandSpec | undefined) : data?.command;
   if (command !== undefined) return { ...(await commandCode(command)), command };
@@ -129,7 +131,7 @@ export async function storedKeywords(storedRun: StoredRun): Promise<PythonFacts[
   return (await dataIn((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
 }
 
-/** The files of pickled objects that a run's function and inputs need; undefined for any other function. */
+/** Returns the pickle files that a run's function and inputs need, or undefined if the function is not pickled. */
 export async function storedObjectFiles(
   storedRun: StoredRun,
 ): Promise<readonly string[] | undefined> {
@@ -137,7 +139,7 @@ export async function storedObjectFiles(
   return pickledIn(await dataIn((await readCode(storedRun, undefined)).frames))?.files;
 }
 
-/** Undefined unless the run has a function that Python has pickled, and its record can be read. */
+/** Returns the run's pickled function, or undefined if it has none or the record is unreadable. */
 export async function storedPickled(storedRun: StoredRun): Promise<PickledFunction | undefined> {
   const code = await readCode(storedRun, undefined).catch(() => undefined);
   return code && pickledIn(await dataIn(code.frames));
@@ -149,14 +151,14 @@ async function dataIn(frames: Frames): Promise<StoredData | undefined> {
   try {
     return (await decodeValue(frames, { onlyData: true })) as StoredData;
   } catch {
-    // It is a function.
+    // The frames contain a JavaScript function, not plain data.
     return undefined;
   }
 }
 
 /**
- * How a function differs from that of a run, as parts of a sentence; a move of its project is no
- * difference.
+ * Returns phrases that describe how a function differs from the stored version. Moving the project does not
+ * count.
  */
 export async function codeDifferences(
   code: Code,
@@ -174,12 +176,12 @@ export async function codeDifferences(
     const changes = (await pickledChanges(before, code)) ?? codeChanges(before.frames, code.frames);
     return changes.length === 0 ? unknown : changes;
   } catch {
-    // Where the old version cannot be read, there is another one all the same.
+    // The old version is unreadable, but the hashes show that the code has changed.
     return unknown;
   }
 }
 
-/** Undefined unless both functions are pickled ones. */
+/** Describes the changes between two pickled functions. Returns undefined if either is not pickled. */
 async function pickledChanges(stored: Code, code: Code): Promise<string[] | undefined> {
   const before = pickledIn(await dataIn(stored.frames));
   const now = pickledIn(await dataIn(code.frames));
@@ -188,7 +190,7 @@ async function pickledChanges(stored: Code, code: Code): Promise<string[] | unde
   return code.formerParts ? changedParts({ before, now: { ...now, parts: code.formerParts } }) : [];
 }
 
-/** Runs of earlier versions have none, nor have those on Dask's workers. */
+/** Whether the run stores module sources. Runs of earlier releases and runs on Dask's workers do not. */
 async function hasStoredModules(storedRun: StoredRun): Promise<boolean> {
   const { watched } = await FileRecord.read(storedRun, storedRun.run.place?.cwd ?? process.cwd());
   return (watched?.sources.length ?? 0) > 0;
@@ -200,21 +202,21 @@ export function storedModulesOf(paths: RunPaths, record: FileRecord): StoredModu
   return modules.length === 0 ? undefined : { folder: paths.sources, modules };
 }
 
-/** Not installed packages, nor what node cannot load from a text, such as an addon. */
+/** Whether a module's source can be stored. Installed packages and non-text modules, such as addons, are excluded. */
 export const isStorableModule = (path: string): boolean =>
   /\.(?:[cm]?[jt]sx?|json)$/.test(path) && !path.includes("/node_modules/");
 
 /** How the function of a run is restored. */
 interface Restoring {
   readonly move: Move | undefined;
-  /** Its files are taken as they are now, and need not be what they were. */
+  /** If true, the current source files are used, even if they were edited. */
   readonly reload: boolean;
 }
 
 /**
- * The function of a run, which is known by what it was stored as from then on.
+ * Restores the function of a run, and remembers its stored form so that it keeps the same hash.
  *
- * @throws FunctionShipError if it cannot be loaded here; errors of the file system
+ * @throws FunctionShipError if it cannot be loaded here; file system errors
  */
 export async function restoreFunction(
   storedRun: StoredRun,

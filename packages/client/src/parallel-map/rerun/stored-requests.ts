@@ -1,5 +1,5 @@
-// Keeps the resources and time limits of calls that differ in them with their run: a function cannot be
-// recorded as an option, and a column that no call uses is not among the stored inputs.
+// Stores per-call resource requests and time limits with their run. They cannot be recomputed later, since
+// option callbacks and unused table columns are not stored.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,14 +13,14 @@ import type { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 
 interface StoredRequests {
-  /** The checksum of the inputs whose positions the values have. */
+  /** The checksum of the inputs that these requests belong to. */
   readonly inputs: string;
   readonly requests: CallRequests;
 }
 
 const pathOf = ({ paths }: StoredRun): string => join(paths.records, "requests.json");
 
-/** Replaces those of the start before; undefined: this start has the same for all calls. */
+/** Replaces the requests of the previous session, or removes them if `requests` is undefined. */
 export async function storeRequests(storedRun: StoredRun, requests?: CallRequests): Promise<void> {
   if (requests === undefined) return removeFile(pathOf(storedRun));
   const stored: StoredRequests = { inputs: storedRun.run.inputs.sha256, requests };
@@ -28,7 +28,8 @@ export async function storeRequests(storedRun: StoredRun, requests?: CallRequest
 }
 
 /**
- * Undefined also if an earlier release has updated the inputs since.
+ * Returns the stored requests. Undefined if there are none, or if an older release has since updated the
+ * inputs.
  *
  * @throws NoRunError if the record is damaged
  */
@@ -43,10 +44,10 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
   }
 }
 
-/** The advice of a run, by what its latest start has asked for. */
+/** Returns the resource advice for a run, based on the requests of its latest session. */
 export async function storedAdvice(usages: CallUsages, storedRun: StoredRun) {
   const requests = orElse(() => storedRequests(storedRun), undefined);
-  // The recorded options may still have the one value of an earlier start.
+  // The recorded options may still contain an earlier session's single value for all calls.
   const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
   const options = {
     ...(await earlierOptions(storedRun.paths)),

@@ -1,27 +1,26 @@
 // Reduces an array of numbers to a small curve or image.
-// Reads no files.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import type { NumericArray } from "@acme/runs";
 import { reportLimits } from "./limits.js";
 
-/** Of more than two dimensions, it shows the first slice. */
+/** Creates the preview of an array. For more than two dimensions, only the first slice is shown. */
 export function previewOf(call: number, { name, shape, data }: NumericArray): ArrayPreview {
   const [width = 1, height] = shape.filter((size) => size > 1).reverse();
   const reduced = height === undefined ? curveOf(data) : imageOf(data, height, width);
   return { call, name, shape, ...reduced };
 }
 
-/** Enough for a picture, in fewer characters. */
+/** Rounds to six digits, which is enough for a plot and keeps the file small. */
 const rounded = (value: number): number | null =>
   Number.isFinite(value) ? Number(value.toPrecision(6)) : null;
 
-/** The positions from which the parts of a length begin, and its end. */
+/** Splits `length` into at most `most` parts, and returns their boundaries, including the end. */
 function edges(length: number, most: number): number[] {
   const parts = Math.min(length, most);
   return Array.from({ length: parts + 1 }, (_, k) => Math.floor((k * length) / parts));
 }
 
-/** The lowest and highest point of each part, so that no spike is lost. */
+/** Downsamples a curve, keeping the minimum and maximum of each part so that no spike is lost. */
 function curveOf(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
   const { curvePoints } = reportLimits;
   const starts = edges(data.length, data.length > curvePoints ? curvePoints / 2 : curvePoints);

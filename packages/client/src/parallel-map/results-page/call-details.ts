@@ -1,5 +1,4 @@
-// Reads the logs, stack traces and arrays of the calls that matter most, until the report has no room for more.
-// Changes nothing.
+// Reads the logs, stack traces and arrays of the most important calls, up to the report's size limits.
 import { join } from "node:path";
 import { type ArrayPreview, type CallOutput, pageJson } from "@acme/protocol/dashboard";
 import {
@@ -18,7 +17,7 @@ import { reportLimits } from "./limits.js";
 
 const bytesOf = (value: unknown): number => Buffer.byteLength(pageJson(value));
 
-/** @param rows - the most important first, each with whether its call has failed */
+/** Reads the logs and stack traces of `rows`, which must be ordered most important first. */
 export async function readOutputs(
   { storedRun }: RunState,
   rows: readonly { readonly at: number; readonly hasFailed: boolean }[],
@@ -42,8 +41,10 @@ export async function readOutputs(
 }
 
 /**
- * @param positions - of calls that are done, the most important first
- * @returns also for how many calls, and whether others may have arrays too
+ * Builds previews of the arrays in results.
+ *
+ * @param positions - the positions of successful calls, most important first
+ * @returns the previews, the number of calls covered, and whether omitted calls may have arrays too
  */
 export async function readPreviews(state: RunState, positions: readonly number[]) {
   const { previewCalls, previewArrays, previewsBytes, resultBytes, resultsBytes } = reportLimits;
@@ -55,7 +56,7 @@ export async function readPreviews(state: RunState, positions: readonly number[]
     const all = apart.reduce((sum, file) => sum + sizeOfFile(call.result?.folder, file), bytes);
     if (all > resultBytes) continue;
     used.read += all;
-    // The table says so if a file is damaged.
+    // Ignore damaged files, which the table already reports.
     const arrays = await numericArrays(state, call).catch(() => []);
     const own = arrays.slice(0, previewArrays).map((array) => previewOf(call.id, array));
     used.written += bytesOf(own);
@@ -71,6 +72,6 @@ export async function readPreviews(state: RunState, positions: readonly number[]
   };
 }
 
-/** 0 for one that is part of a pack. */
+/** Returns a file's size, or 0 if it is stored inside a pack. */
 const sizeOfFile = (folder: string | undefined, file: string): number =>
   statOf(join(folder ?? "", file))?.size ?? 0;

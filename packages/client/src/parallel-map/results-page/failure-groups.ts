@@ -1,5 +1,4 @@
 // Groups the failed calls of a run by cause, and finds the inputs that each group has in common.
-// Reads no files.
 import type { Cell, FailureGroup, PageColumn } from "@acme/protocol/dashboard";
 import { inputText } from "@acme/runtime/text";
 import { groupBy, numberIn } from "@acme/runtime/values";
@@ -18,7 +17,10 @@ export function rowsByCause(table: PageTable): number[][] {
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
 
-/** An error without what differs from call to call. A program says in its last line what went wrong. */
+/**
+ * Removes call-specific details from an error. Keeps the first line and the last, where programs usually
+ * state the problem.
+ */
 function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
   let text = error;
   for (const value of own) {
@@ -28,14 +30,14 @@ function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
   }
   const lines = text.split("\n").filter((line) => /\S/.test(line) && !/^full log: /.test(line));
   text = `${lines[0]}\n${lines.at(-1)}`;
-  // Exit codes and error numbers tell causes apart.
+  // Mask all numbers except exit codes and error numbers, which distinguish causes.
   return text.replace(/(?<!(?:exit code|Errno) \d*)(?:0x[\da-f]+|-?\d[\d.]*(?:e[-+]?\d+)?)/gi, "#");
 }
 
 interface Condition {
   readonly text: string;
   readonly holds: (row: number) => boolean;
-  /** How many values were taken from the failed calls themselves. */
+  /** The number of the condition's values that were fitted to the failed calls, and so are not evidence for it. */
   readonly fitted: number;
   readonly isOneValue?: boolean;
 }
@@ -58,7 +60,10 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
   });
 }
 
-/** The condition that the fewest calls meet comes first; each further one has to narrow those down. */
+/**
+ * Finds conditions that all the failed rows meet, most selective first. Each further condition must narrow
+ * the match.
+ */
 function commonConditions(
   columns: readonly PageColumn[],
   rows: readonly number[],
@@ -71,7 +76,7 @@ function commonConditions(
   let matching = ended;
   return found.filter(({ holds, fitted, isOneValue }) => {
     const narrowed = matching.filter(holds);
-    // Any few calls have some range in common.
+    // Estimate the probability of a coincidence, since a few calls always share some range.
     const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
     const isExact = narrowed.length === rows.length && fitted < rows.length;
     const isTold =
@@ -106,7 +111,7 @@ function conditionOf(
   return { text: `${least} ≤ ${name} ≤ ${most}`, holds: inRange, fitted: 2 };
 }
 
-/** NaN if any is. */
+/** Returns the minimum and maximum, which are NaN if any number is NaN. */
 const rangeOf = (numbers: readonly number[]): [number, number] => [
   numbers.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),
   numbers.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY),

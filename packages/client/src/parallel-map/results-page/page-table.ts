@@ -1,5 +1,4 @@
-// Reads the table of a run into the columns of its report, with cells that JSON can hold.
-// Which rows the report keeps is decided elsewhere.
+// Reads the table of a run into the JSON-compatible columns of its report.
 import { type Cell, type PageColumn, pageJson } from "@acme/protocol/dashboard";
 import { jsonText, type OpenTable, pythonText } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
@@ -8,7 +7,7 @@ import { reportLimits } from "./limits.js";
 
 export class PageTable {
   readonly columns: readonly PageColumn[];
-  /** What was left out or shortened. */
+  /** Notes for the reader about omitted columns and shortened values. */
   readonly notes: readonly string[];
 
   constructor(columns: readonly PageColumn[], notes: readonly string[] = []) {
@@ -32,7 +31,7 @@ export class PageTable {
     );
   }
 
-  /** What a row takes in the file. */
+  /** Returns the size of a row in the report file. */
   bytesAt(row: number): number {
     return Buffer.byteLength(pageJson(this.columns.map(({ values }) => values[row])));
   }
@@ -43,7 +42,7 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
   const { columns: most, cellChars, errorChars } = reportLimits;
   const leftOut = new Set([...inputColumns.slice(most), ...resultColumns.slice(most)]);
   const roleOf = (name: string, values: readonly Cell[]): PageColumn["role"] => {
-    // The row numbers of a filtered or sorted frame are no axis of a plot.
+    // The row numbers of a filtered or sorted data frame are not a useful plot axis.
     if (name === "index" && table.extraInputs.includes(name) && values.every(Number.isInteger))
       return "fixed";
     if (inputColumns.includes(name)) return "input";
@@ -85,7 +84,10 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
   );
 }
 
-/** One input of a Python map. Plots average over equal cells, so unequal labels must not become one. */
+/**
+ * The labels of one input of a Python map. Plots average over equal cells, so different labels must get
+ * different cells.
+ */
 class Labels {
   /** The rows of each label, by its text in Python. */
   readonly #rows = new Map<string, { readonly label: unknown; readonly rows: number[] }>();

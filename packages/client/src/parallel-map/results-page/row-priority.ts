@@ -1,13 +1,12 @@
-// Which rows of a run matter most to its report, and which of them fit into it.
-// Reads no files.
+// Ranks the rows of a run by importance, and selects those that fit into its report.
 import type { Cell } from "@acme/protocol/dashboard";
 import { numberIn } from "@acme/runtime/values";
 import { reportLimits } from "./limits.js";
 import type { PageTable } from "./page-table.js";
 
 /**
- * All rows: an example of each cause of failure, the extremes of results, time and memory, the other failed
- * calls up to their share, and then the rest in an order of which every beginning is spread over the run.
+ * Orders all rows: one example of each failure cause; the extremes of results, time and memory; further
+ * failures up to `failedShare`; then the rest, ordered so that any prefix samples the run evenly.
  *
  * @param causes - the rows of the failed calls, by cause
  */
@@ -29,7 +28,7 @@ export function rowsByPriority(table: PageTable, causes: readonly (readonly numb
   return [...new Set([...examples, ...byRank.flat(), ...ofFailed, ...all])];
 }
 
-/** The first of some rows that fit into a share of the report's table. */
+/** Returns the longest prefix of `rows` that fits into the given fraction of the report's table. */
 export function fitting(table: PageTable, rows: readonly number[], share = 1): number[] {
   let bytes = 0;
   const end = rows.findIndex((row, count) => {
@@ -39,7 +38,7 @@ export function fitting(table: PageTable, rows: readonly number[], share = 1): n
   return rows.slice(0, end < 0 ? rows.length : end);
 }
 
-/** The lowest, the highest, the second lowest, and so on. */
+/** Returns the rows with extreme values: lowest, highest, second lowest, and so on. */
 function extremeRows(values: readonly Cell[]): number[] {
   const numbers = Float64Array.from(values, (cell) => numberIn(cell) ?? Number.NaN);
   const [lowest, highest] = [1, -1].map((sign) => {
@@ -55,7 +54,10 @@ function extremeRows(values: readonly Cell[]): number[] {
   return lowest.flatMap((row, rank) => [row, highest[rank] as number]);
 }
 
-/** Steps of the golden ratio. Every tenth row instead might have only one value of a grid's last input. */
+/**
+ * Permutes the rows with a golden-ratio stride. A stride such as 10 might hit only one value of a grid's
+ * last input.
+ */
 function spreadOrder(count: number): number[] {
   const divisor = (a: number, b: number): number => (b === 0 ? a : divisor(b, a % b));
   let step = Math.max(1, Math.round((count * (Math.sqrt(5) - 1)) / 2));

@@ -1,5 +1,6 @@
-// What made a run, for its report: commands, code, versions, seed and requested resources. A report is passed
-// on, so this takes only named facts from the records, and neither source text nor values of variables.
+// Collects the provenance of a run for its report: commands, code hash, versions, seed and requested
+// resources. Reports get shared, so only selected fields are included, and never source code or the values
+// of variables.
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
 import type { Requested, ResultsPage } from "@acme/protocol/dashboard";
@@ -48,7 +49,7 @@ export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origi
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 
-/** Shell lines, in which people set variables and passwords. */
+/** Flags that take shell commands, which may contain passwords and are therefore hidden. */
 const privateFlags = /^--(?:prologue|then)$/;
 
 /** The command as it was typed, without the values of environment variables. */
@@ -62,7 +63,8 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
     if (args[at - 1] === "--env") return `${flag}=…`;
     const hidden = word
       .replace(/^(--env=[^=]*=).*/s, "$1…")
-      // As in `sh -c 'KEY=secret run'`; names of inputs stand at the start of their word.
+      // Hide assignments as in `sh -c 'KEY=secret run'`. A word that is only `NAME=value` is a named input
+      // and is kept.
       .replace(/(?<=[\s'"])([A-Z_][A-Z\d_]+=)\S+/g, "$1…")
       .replace(/^([A-Z_][A-Z\d_]+=)\S+(?=\s)/, "$1…");
     return shortenEnd(hidden, reportLimits.errorChars);
@@ -71,7 +73,11 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
   return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");
 }
 
-/** Of the latest start. @param rows - the positions of the calls that the report has */
+/**
+ * Returns the time and memory that the latest session requested.
+ *
+ * @param rows - the positions of the calls in the report
+ */
 export async function requestsOf(
   storedRun: StoredRun,
   rows: readonly number[],
@@ -95,7 +101,10 @@ export async function requestsOf(
   }) as ResultsPage["requests"];
 }
 
-/** Undefined for `90` and `12:00`, which each batch system reads in its own way. */
+/**
+ * Parses a walltime. Returns undefined for forms such as `90` and `12:00`, whose meaning depends on the
+ * batch system.
+ */
 function walltimeSeconds(walltime: string | number | undefined): number | undefined {
   if (typeof walltime !== "string") return walltime;
   if (/^\s*\d+(?::\d+)?\s*$/.test(walltime)) return undefined;

@@ -1,5 +1,5 @@
-// Writes the report of a run: one HTML file, made from the run folder alone.
-// How the page looks is the dashboard's business.
+// Writes the report of a run as one HTML file, using only the run folder. The page template comes from the
+// dashboard package.
 import { open, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
@@ -59,7 +59,7 @@ export async function writeReport(
   return writeReportOf(storedRun, { path: file === undefined ? undefined : resolve(file) });
 }
 
-/** @param how - `end`: that of a detached run, which its folder does not record yet */
+/** Writes the report of a stored run. `end` is the outcome of a detached run, if it has not been recorded yet. */
 export async function writeReportOf(
   storedRun: StoredRun,
   { path = storedRun.paths.report, end }: { path?: string | undefined; end?: RunEnd },
@@ -67,7 +67,7 @@ export async function writeReportOf(
   await refuseOtherFile(path);
   const page = await pageOf(storedRun, end);
   const template = require.resolve("@acme/dashboard/page/results.html");
-  // A log or the last words of a coordinator may quote the dashboard's link.
+  // Hide the dashboard token, which may appear in logs or in a coordinator's output.
   const data = pageJson(page).replace(/([?&]token=)[\w.~%-]+/g, "$1…");
   const html = filledPage(await readFile(template, "utf8"), `${page.function} – acme`, data);
   await publishBytes(path, [Buffer.from(html)], { replace: true }).catch((error: Error) => {
@@ -76,7 +76,7 @@ export async function writeReportOf(
   return path;
 }
 
-/** The build puts it into the first lines of the page. */
+/** Identifies a file as a report. The build puts this tag near the top of the page. */
 const mark = '<meta name="generator" content="acme results">';
 
 async function refuseOtherFile(path: string): Promise<void> {

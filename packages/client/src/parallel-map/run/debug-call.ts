@@ -1,6 +1,6 @@
-// Makes one call of a stored run again in this process, for `acme debug`: by the task that workers run, but
-// with the present code, the user's terminal, and no place for results or logs. Takes over the working
-// directory and the variables of the process.
+// Reruns one call of a stored run in this process, for `acme debug`. It uses the same task as workers do,
+// but with the current code and the user's terminal, and stores no result or log. Changes the process's
+// working directory and environment.
 import { inspect } from "node:util";
 import { callAttachedPython, runAttachedProgram } from "@acme/calls";
 import { ArgumentError } from "@acme/protocol";
@@ -30,22 +30,22 @@ import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
 import { otherAuthorOf } from "../status/run-author.js";
 
-/** What `acme debug` shows of a returned value: characters in all, and entries of each list. */
+/** Limits on the return value that `acme debug` prints: total characters, and entries per list. */
 const debugLimits = Object.freeze({ valueChars: 1_000, valueEntries: 10 });
 
 /** @internal */
 export interface DebugOptions extends WhichRun {
   /** Whether a JavaScript function waits for a debugger at Node's inspector. */
   readonly inspect?: boolean | undefined;
-  /** In place of the run's interpreter. */
+  /** An interpreter to use instead of the run's. */
   readonly python?: string | undefined;
   /** Gets each message for the user. */
   readonly tell: (text: string) => void;
-  /** Called before another process gets the terminal. @returns a signal that ends that process */
+  /** Called before a child process takes over the terminal. Returns a signal that stops the child. */
   readonly handOverTerminal: () => AbortSignal;
 }
 
-/** @internal In words: the returned value, or the error. */
+/** @internal The call's return value or error, formatted as text. */
 export interface DebugOutcome {
   readonly state: "returned" | "failed";
   readonly text: string;
@@ -111,24 +111,30 @@ function refuseRun(storedRun: StoredRun): void {
   );
 }
 
-/** The folder and the variables come first, since modules may read them when they are loaded. */
+/** Restores the map after setting the working directory and environment, which modules may read when they load. */
 async function restoreHere({ run, paths }: StoredRun, tell: DebugOptions["tell"]) {
   const cwd = workingFolder(run.place, paths.folder);
   if (cwd !== process.cwd()) tell(`working in ${cwd}`);
   process.chdir(cwd);
-  // As in the process of a worker.
+  // Use the same thread limits as a worker.
   for (const name of threadVariables) process.env[name] ??= "1";
   return restoreRun(paths.folder, { name: paths.name, reload: true }, { reload: true });
 }
 
-/** A call may act on its attempt, and the last one is the one whose error the run shows. */
+/**
+ * Returns the number of the last attempt, whose error the run shows. A call's behaviour may depend on this
+ * number.
+ */
 async function lastAttempt(storedRun: StoredRun, position: number): Promise<number> {
   const state = await RunState.load(storedRun, { streams: true });
   const [call] = await state.callsAt([position]);
   return (call?.failure ?? call?.entry)?.attempt ?? 1;
 }
 
-/** Where the call is not what the user expects: the present code, in the surroundings of the run. */
+/**
+ * Returns notes on what may surprise the user: stored code in place of the current code, or an environment
+ * that differs from the run's.
+ */
 async function differences({ fn, options: { prologue = [], ranks } }: RestoredMap) {
   const lines = [prologue].flat().join("; ");
   const stored = `${fn.name || "the function"} runs as it was stored with the run`;
@@ -140,13 +146,16 @@ async function differences({ fn, options: { prologue = [], ranks } }: RestoredMa
   return notes.filter((note) => note !== false);
 }
 
-/** Functions of notebooks and scripts are in no file that could be imported, nor is one whose file is gone. */
+/**
+ * Whether the stored code must be used, because the function was defined in a notebook or script, or its
+ * file is gone.
+ */
 async function isStoredCode(fn: AnyFunction): Promise<boolean> {
   if (pythonFacts(fn) !== undefined) return pickledOf(fn) !== undefined || isRestored(fn);
   return commandSpec(fn) === undefined && holdsSourceText((await storedCodeOf(fn)).frames);
 }
 
-/** What makes the call with the terminal. */
+/** Returns a function that runs the call attached to the terminal. */
 async function attached(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
   const { tell, handOverTerminal } = options;
   const [facts, program] = [pythonFacts(run.fn), commandSpec(run.fn)];

@@ -1,12 +1,11 @@
-// Ends the maps of this process in good order on Ctrl-C and other signals.
-// Must not know what ending one takes.
+// Shuts down the running maps of this process cleanly on Ctrl-C and other signals.
 import { isUnderNohup } from "@acme/runtime";
 
 const exitCodes = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
 type SignalName = keyof typeof exitCodes;
 
-/** Ends a map that runs; resolves when nothing of it is left that has to be put in order. */
+/** Stops a running map, and resolves when its cleanup has finished. */
 type Interrupt = (name: SignalName) => Promise<void>;
 
 const running = new Set<Interrupt>();
@@ -16,10 +15,10 @@ let first: SignalName | undefined;
 let stopListening: (() => void) | undefined;
 
 /**
- * Ctrl-C, SIGTERM and SIGHUP while maps run: the first one lets them end in good order and the process after
- * them, the second one ends it at once. A program that listens for them itself is left alone.
+ * Handles SIGINT, SIGTERM and SIGHUP while a map runs. The first signal stops all maps cleanly and then
+ * exits; a second exits at once. Does not interfere if the program has its own handlers.
  *
- * @returns how to stop it
+ * @returns a function that unregisters the map
  */
 export function handleInterrupts(interrupt: Interrupt): () => void {
   stopListening ??= listen();
@@ -46,7 +45,7 @@ function listen(): () => void {
 }
 
 function interrupted(name: SignalName): void {
-  // A terminal that closes may send it twice.
+  // A closing terminal may send SIGHUP twice.
   if (first !== undefined && name === "SIGHUP") return;
   if (first !== undefined) process.exit(exitCodes[name]);
   first = name;

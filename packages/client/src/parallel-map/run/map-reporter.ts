@@ -1,5 +1,5 @@
-// Tells the cluster's dashboard of a run, each second and at its end: how far it is, every call that failed,
-// and the inputs of those that have been running longest. Must not know how that is shown.
+// Sends a map's status to the cluster's dashboard every second and at the end: its progress, its failures,
+// and the inputs of the longest-running calls.
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
@@ -13,12 +13,12 @@ import { messageLimits } from "../report/limits.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
 
-/** What there is to know of a run. */
+/** The sources of the reported status. */
 interface ToldRun {
   readonly name: string;
   readonly report: MapReportBuilder;
   readonly calls: Pick<CallDispatcher, "mapId" | "argumentsOf">;
-  /** Where its results are; undefined: only in the program. */
+  /** The run folder, or undefined if results are not stored in files. */
   readonly folder:
     | {
         readonly paths: RunPaths;
@@ -35,11 +35,11 @@ export class MapReporter {
   readonly #startedMs: number;
   readonly #reportCommand: string | null;
   readonly #timer: NodeJS.Timeout;
-  /** Failures that the scheduler has not confirmed; each is told once. */
+  /** Failures that the scheduler has not yet acknowledged. */
   readonly #untold: FailedCall[] = [];
   #telling: Promise<void> | undefined;
 
-  /** Of a run that begins now; one that is over soon tells of itself once. */
+  /** Starts periodic reporting. A very short run is reported only once, by `end`. */
   constructor(session: Pick<Session, "call">, run: ToldRun) {
     this.#session = session;
     this.#run = run;
@@ -61,7 +61,7 @@ export class MapReporter {
     }, messageLimits.newsMs).unref();
   }
 
-  /** It has ended, as its report says. Waits a moment for the answer, since the client may be closed next. */
+  /** Sends the final status. Waits briefly for the reply, since the client may be closed next. */
   async end(): Promise<void> {
     clearInterval(this.#timer);
     const told = Promise.resolve(this.#telling).then(() => this.#tell());
@@ -82,7 +82,7 @@ export class MapReporter {
         this.#untold.splice(0, failures.length);
       } while (this.#untold.length >= (this.#isOver ? 1 : messageLimits.failuresInNews));
     } catch {
-      // A scheduler that is gone just now hears the next one.
+      // If the scheduler is unreachable, the next update tries again.
     }
   }
 
@@ -90,12 +90,12 @@ export class MapReporter {
     return stateOf(this.#run.report) !== "running";
   }
 
-  /** Only the scheduler knows what runs, and only this program with which inputs. */
+  /** Asks the scheduler for the longest-running calls and adds their inputs, which only this process has. */
   async #longestCalls(): Promise<{ map: string; index: number; inputs: string }[]> {
     const { calls } = this.#run;
     const map = calls.mapId;
     if (map === undefined || this.#isOver) return [];
-    // A scheduler of an earlier release does not know the question.
+    // Schedulers of earlier releases do not support this request.
     const indexes = await this.#ask({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
       const args = calls.argumentsOf(index);

@@ -1,6 +1,6 @@
-// One run of a map, from the check of its options to the end: folder, cluster, calls, container, in
-// that order, and the way back when one of them fails. The calls themselves are in call-dispatcher.ts;
-// whoever asked for the run takes outcomes as they come.
+// Drives one session of a map: validates the options, opens the folder, gets a cluster, runs the calls and
+// finishes the container, cleaning up if a step fails. The caller iterates over the outcomes.
+// call-dispatcher.ts sends the calls.
 
 import { displayAs } from "@acme/cluster";
 import { fileNameOf, type HashFiles, stackValues } from "@acme/runs";
@@ -59,9 +59,9 @@ import { OutcomeQueue } from "./outcome-queue.js";
 interface Place {
   readonly origin: string;
   readonly scheduler: string;
-  /** Undefined: in this process. */
+  /** Undefined if the calls run in this process. */
   readonly client?: Client;
-  /** Lets go of the client, and ends a cluster that was started for the map. */
+  /** Releases the client, and closes the cluster if it was started for the map. */
   readonly leave?: () => Promise<void>;
 }
 
@@ -96,10 +96,10 @@ export class MapRun<R, O extends Output = "files">
   #driving: Promise<void> | undefined;
   #session: RunSession | undefined;
   #calls: CallDispatcher | undefined;
-  /** Local workers that have been started early, until the calls take them. */
+  /** Local workers that were started early. Cleared once they are handed to `withClient`. */
   #ahead: ReturnType<typeof startAhead> | undefined;
 
-  /** @internal @throws ArgumentError for options that make no sense, and programs that could not be called */
+  /** @internal @throws ArgumentError for invalid options, or a command that cannot be run with these inputs */
   constructor(definition: MapDefinition) {
     const { fn, inputs, options, isHere } = definition;
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
@@ -132,7 +132,7 @@ export class MapRun<R, O extends Output = "files">
     return this.#session?.container.path;
   }
 
-  /** @internal Of its cluster, once that has started. */
+  /** @internal The cluster's dashboard, once the cluster has started. */
   get dashboard(): RunPrinter["dashboard"] {
     return this.#printer.dashboard;
   }
@@ -170,12 +170,12 @@ export class MapRun<R, O extends Output = "files">
     return this;
   }
 
-  /** @internal Another run of the same calls, with the values that this one has captured. */
+  /** @internal Creates a new `MapRun` with the same snapshot of inputs and options. */
   again(): MapRun<R, O> {
     return new MapRun(this.#definition);
   }
 
-  /** @internal What `compute` gives, from what every call came to, in input order. */
+  /** @internal Builds the return value of `compute` from the results of all calls, in input order. */
   async conclusion(results: readonly unknown[]): Promise<unknown> {
     const { output } = this.#definition.options;
     const { layout } = this.#storage;
@@ -194,7 +194,7 @@ export class MapRun<R, O extends Output = "files">
     return (await this.#planOnly(withoutPython, this.#hashOnCluster(signal))).plan;
   }
 
-  /** @throws why the calls of a Python function cannot be made, if there would be any */
+  /** Computes the plan. Throws the deferred Python error if the plan has calls to run. */
   async #planOnly(withoutPython: Unfinished, hash: HashFiles): Promise<PlanReport> {
     const report = await planOnly(this.#definition, hash);
     const hasCalls = report.plan.kept < this.#definition.inputs.count;
@@ -202,7 +202,11 @@ export class MapRun<R, O extends Output = "files">
     return report;
   }
 
-  /** Makes all calls. @throws MapError, OutputExistsError, the reason of the signal that ended it, … */
+  /**
+   * Runs the whole session, with signal handling.
+   *
+   * @throws the errors of `ParallelMap.compute`
+   */
   async #drive(): Promise<void> {
     const { isHere, options } = this.#definition;
     const { signal, handleSignals } = options;
@@ -221,7 +225,7 @@ export class MapRun<R, O extends Output = "files">
     try {
       await computing;
     } catch (thrown) {
-      // In this process, what a call throws is thrown as it is.
+      // When calls run in this process, their errors are not converted to `DiskFullError`.
       const named = isHere ? thrown : namingFullDisk(thrown, this.#session?.paths.folder);
       const error = adviseReader(inWordsOfMap(named, this.#definition), options.advice);
       this.#printer.thrown(error);
@@ -230,7 +234,8 @@ export class MapRun<R, O extends Output = "files">
       unhandle?.();
       await this.#printer.log?.written();
     }
-    // The process ends; whoever waits for results is not to go on as if it did not.
+    // The process is about to exit. Never resolve, so that the caller does not continue as if the map had
+    // finished.
     if (this.#interrupt.signal.aborted) await new Promise<never>(() => {});
   }
 
@@ -261,24 +266,25 @@ export class MapRun<R, O extends Output = "files">
       else await this.#onCluster(calls, stop);
     } catch (error) {
       if (this.#report.status === "waiting") this.#report.end("failed");
-      // Nothing was sent: the next try is to find the place as this one did.
+      // No call was sent, so leave the folder as it was before this session.
       if (!calls.hasBegun) await this.#session?.discard();
       throw error;
     }
   }
 
   /**
-   * Settles where the calls of a Python function are made, before the options are recorded.
+   * Chooses where a Python function runs. This must happen before the options are recorded.
    *
-   * @returns why they cannot be, which matters only if there are any left to make
+   * @returns the error if it cannot run, which is thrown later only if calls remain
    */
   async #choosePython(): Promise<Unfinished> {
     const { fn, options, coordinator } = this.#definition;
-    // A coordinator has the interpreter of the submission, and the files may have been edited since.
+    // A coordinator skips the check: the interpreter was chosen at submission, and the files may have been
+    // edited since.
     if (pythonFacts(fn) === undefined || coordinator) return undefined;
     try {
       const python = await interpreterOf(this.#definition);
-      // Each call is a task of Dask's.
+      // On Dask's workers each call is a separate task.
       if (python === undefined) this.#rules = { ...this.#rules, alone: true };
       else this.#definition = { ...this.#definition, options: { ...options, python } };
       return undefined;
@@ -287,7 +293,10 @@ export class MapRun<R, O extends Output = "files">
     }
   }
 
-  /** Before the calls are known, so on a cluster of its own unless the map has been given one. */
+  /**
+   * Returns a function that hashes files on workers. The calls are not known yet, so it starts a temporary
+   * cluster unless one already exists.
+   */
   #hashOnCluster(signal: AbortSignal): HashFiles {
     const { options } = this.#definition;
     return (paths) => {
@@ -307,13 +316,13 @@ export class MapRun<R, O extends Output = "files">
       report: this.#report,
       printer: this.#printer,
       folder: this.#session,
-      // Where results become one array, they come as parts of it.
+      // Results for a stacked array arrive as slices of that array, not as pickles.
       isPickled: pythonFacts(this.#definition.fn) !== undefined && this.#storage.layout === null,
       onResults: (results) => this.#queue.push(results as readonly CallResult<R, O>[]),
     });
   }
 
-  /** Says where the results and the log will be, and what is odd about those that are there. */
+  /** Reports the container's path, sets up the log, and prints the plan and its warnings. */
   #introduce(logfile: MapDefinition["options"]["logfile"]): void {
     const { fn, inputs, options, onContainer } = this.#definition;
     onContainer?.(this.resultsContainer);
@@ -334,7 +343,7 @@ export class MapRun<R, O extends Output = "files">
     for (const text of this.#session?.takeWarnings() ?? []) this.#printer.say(text, "WARNING");
   }
 
-  /** Every result is there from earlier sessions, or there are no calls: no cluster is needed. */
+  /** Finishes without a cluster, when all results already exist or there are no calls. */
   async #handOut(calls: CallDispatcher, known: number): Promise<void> {
     if (this.#definition.inputs.count === 0) {
       this.#printer.say("there are no calls to make: an input list is empty");
@@ -369,7 +378,7 @@ export class MapRun<R, O extends Output = "files">
     await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
-      // A cluster that stays may have work to come of which nobody knows yet.
+      // Do not manage the jobs of a cluster that stays open, since it may get more work later.
       if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
       const notes = [
         ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
@@ -400,17 +409,19 @@ export class MapRun<R, O extends Output = "files">
       await reporter?.end();
       this.#printer.end();
       if (calls.hasBegun || end === "complete") {
-        // Workers that are gone make no results that the container would lack; how that went is told later.
+        // Stop the workers first, so that no result arrives after the container is written. `withClient`
+        // reports any error later.
         if (calls.hasGivenUp) await leave?.().catch(() => {});
         unfinished = await this.#tryToClose(end);
       }
     }
     if (end === "cancelled") throw stopOrLost.reason;
-    // What failed first is what people want to know: a disk that is full fails the container too.
+    // Call failures take precedence over a container error, which may have the same cause, such as a full
+    // disk.
     this.#conclude(unfinished);
   }
 
-  /** The container first: with its records the run is let go, and others may go on with it. */
+  /** Closes the session, which finishes the container and then releases the run to other processes. */
   async #close(end: MapEnd | undefined): Promise<void> {
     this.#printer.log?.begin();
     const { failed, total } = this.#report;
@@ -419,7 +430,7 @@ export class MapRun<R, O extends Output = "files">
     await this.#session?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
   }
 
-  /** For a `finally`, whose own error would hide the one that came first. */
+  /** Like `#close`, but returns the error, since throwing in a `finally` block would hide an earlier error. */
   #tryToClose(end: MapEnd | undefined): Promise<Unfinished> {
     return this.#close(end).then(
       () => undefined,
@@ -450,7 +461,7 @@ export class MapRun<R, O extends Output = "files">
       this.#printer.results(this.#session, this.#definition.options.advice);
   }
 
-  /** @param withReport - nothing is printed later that would lead to the report */
+  /** @param withReport - whether to add how to view the report, because no later message will */
   #howToGoOn(withReport = false): string {
     if (this.#session === undefined) return "";
     const { paths, nameInFolder } = this.#session;
@@ -458,11 +469,14 @@ export class MapRun<R, O extends Output = "files">
     return howToGoOn(...run) + (withReport ? `\n${howToSee(...run)}` : "");
   }
 
-  /** Calls may end while they are cancelled, so that only their folder knows them all. */
+  /**
+   * Prints the final counts after an interrupt. They are read from the folder, since calls may finish
+   * during cancellation.
+   */
   async #tellWhatIsDone(): Promise<void> {
     const { folder, name } = this.#session?.paths ?? {};
     const ended = folder && name ? await countEnded(folder, name) : undefined;
-    // A run that had not begun is gone again: there is nothing to go on with.
+    // A run that had not begun has been removed, so it cannot be resumed.
     this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());
   }
 }

@@ -1,14 +1,13 @@
-// Opens Node's inspector for `acme debug --inspect`, and makes it pause where a function begins.
-// Does not know what the function is.
+// Opens Node's inspector for `acme debug --inspect`, and sets a breakpoint at the start of a function.
 import { open, Session, url, waitForDebugger } from "node:inspector";
 import type { AnyFunction } from "../../graph/task-batch.js";
 
-/** Where the inspector finds the function, since it can only be given an expression. */
+/** The global key through which the function is passed to the inspector, which accepts only expressions. */
 const handOver = Symbol.for("acme.debugged");
 
 /** Blocks until a debugger has attached. Node prints the address, and at exit waits for the debugger to leave. */
 export function pauseInInspector(fn: AnyFunction): void {
-  // Debuggers look at the usual port by themselves, but somebody else may have it.
+  // Prefer the default port, which debuggers discover automatically. If it is taken, use any free port.
   for (const port of [process.debugPort, 0]) if (url() === undefined) open(port, "127.0.0.1");
   waitForDebugger();
   const session = new Session();
@@ -17,7 +16,7 @@ export function pauseInInspector(fn: AnyFunction): void {
   Reflect.set(globalThis, handOver, fn);
   const expression = `globalThis[Symbol.for(${JSON.stringify(handOver.description)})]`;
   session.post("Runtime.evaluate", { expression }, (_error, answer) => {
-    // A bound function has no first line. It is refused, and runs to the user's own breakpoints.
+    // This fails for a bound function, which has no source. It then runs until the user's own breakpoints.
     const { objectId } = answer.result;
     session.post("Debugger.setBreakpointOnFunctionCall", { objectId }, () => {});
   });

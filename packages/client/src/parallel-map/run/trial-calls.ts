@@ -26,7 +26,11 @@ export interface DryRunReport {
   readonly memoryBytes: number;
 }
 
-/** @throws what the call throws; ArgumentError if there is none */
+/**
+ * Runs and measures one random call in this process.
+ *
+ * @throws the call's error; ArgumentError if there are no calls
+ */
 export async function dryRun(definition: TriedMap): Promise<DryRunReport> {
   const { fn, inputs } = definition;
   if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
@@ -46,7 +50,7 @@ export async function dryRun(definition: TriedMap): Promise<DryRunReport> {
 
 type TriedMap = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd">;
 
-/** Undefined for a function that is not Python's. */
+/** Prepares a Python function for a trial call. Returns undefined for other functions. */
 async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
   const definition = {
     fn,
@@ -59,7 +63,7 @@ async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
   return executable === undefined ? undefined : jobInProcess(definition, executable);
 }
 
-/** `one call, number 3, took 0.20 s and 12 MB` */
+/** Formats a dry run, as in `one call, number 3, took 0.20 s and 12 MB on this machine`. */
 export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): string {
   const megabytes = memoryBytes / 1e6;
   const memory =
@@ -67,7 +71,11 @@ export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): strin
   return `one call, number ${index}, took ${seconds.toFixed(2)} s and ${memory} on this machine`;
 }
 
-/** Asks on a terminal whether to go on; elsewhere the answer is yes. @throws DryRunDeclinedError */
+/**
+ * Asks whether to continue, if there is a terminal.
+ *
+ * @throws DryRunDeclinedError
+ */
 export async function askToGoOn(isInteractive: boolean): Promise<void> {
   if (!isInteractive || !hasTerminal()) return;
   const { answerMs: waitMs } = messageLimits;
@@ -105,7 +113,11 @@ export interface MapEstimate {
 
 type Measure = Omit<DryRunReport, "index">;
 
-/** @throws ArgumentError for inputs that come only when they are read; what a call throws */
+/**
+ * Runs sample calls on a local worker to estimate time and memory.
+ *
+ * @throws ArgumentError for lazy inputs; the error of a sampled call
+ */
 export async function estimateMap(
   definition: TriedMap,
   { sample = 5, seconds = 30 }: EstimateOptions,
@@ -128,7 +140,8 @@ export async function estimateMap(
   try {
     const client = await Client.connect(cluster);
     try {
-      // From outside, since a call may wait for its child processes without yielding its thread.
+      // Measure from outside the worker, since a call may block its thread while it waits for child
+      // processes.
       const meter = new UsageMeter(await client.submit(() => process.pid, []).result()).start();
       const measuring = measureAll(client, called, rows, seconds);
       await measuring.catch(() => {});
@@ -195,7 +208,7 @@ function summary(
   };
 }
 
-/** Calls from the first to the last, evenly: inputs often grow along their lists. */
+/** Picks evenly spaced positions from first to last, since inputs are often ordered by size. */
 function spread(count: number, sample: number): number[] {
   if (sample === 1) return [count - 1];
   return Array.from({ length: sample }, (_, at) => Math.round((at * (count - 1)) / (sample - 1)));

@@ -1,5 +1,5 @@
-// Accepts the plan of a run that has been opened. First every result gets its own file and its line, so that
-// none is lost with the container; then the records are switched. Makes no calls.
+// Accepts the plan of an opened run. Every existing result first gets its own file and journal entry, so
+// that replacing the container loses nothing. Then the records are switched to the new plan.
 
 import { mkdir, rename } from "node:fs/promises";
 import {
@@ -17,10 +17,10 @@ import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
 import type { SessionFiles } from "./session-files.js";
 
-/** A container that is all that is left of some results, and so is kept until they are there again. */
+/** An old container that holds the only copy of some results. It is kept until they have been recomputed. */
 export interface KeptContainer {
   readonly path: string;
-  /** The numbers of their calls. */
+  /** The numbers of the calls whose results exist only in this container. */
   readonly ids: readonly number[];
 }
 
@@ -43,7 +43,7 @@ export async function acceptRun(
   const { state, calls, planned, isInside } = run;
   const journal = await Journal.open(next.paths.journal, run.owner);
   try {
-    // The workers of a detached run go on between its coordinators.
+    // A coordinator removes only broken files, since workers keep writing between coordinators.
     const removes = planned === undefined ? "broken" : "left-over";
     const results = await secureResults(state, calls, journal, { restores: !isInside, removes });
     const keptContainer = await keepContainer(run);

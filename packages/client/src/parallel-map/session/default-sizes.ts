@@ -1,12 +1,12 @@
-// Warns when a map is started again in its folder without the memory, walltime or other sizes of an earlier
-// start. A resumed run keeps them, but `acme map --update` has only the options that it is given.
+// Warns when a map is rerun without the memory, walltime or other sizes of an earlier session. A resume
+// keeps these options, but `acme map --update` uses only the options that it is given.
 import type { RunState } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import { defaultSizesNote, earlierOptions } from "../options/earlier-options.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import type { MapOnDisk, ProposedPlan } from "./plan-run.js";
 
-/** None for a coordinator, which has no plan of its own, and none if no call is left. */
+/** Returns the warning, if any. There is none for a coordinator, which does not plan, or if no calls remain. */
 export async function defaultSizeNotes(
   { inputs, options }: MapOnDisk,
   { storedRun }: RunState,

@@ -1,5 +1,4 @@
-// The files that keep the error of each failed call, with its stack and arguments.
-// Whether a call is made again is not decided here.
+// Stores the error of each failed call, with its stack and arguments.
 
 import { mkdir } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
@@ -10,8 +9,8 @@ import type { MapFailure } from "../errors/map-errors.js";
 import { readJson } from "../status/records.js";
 
 /**
- * One JSON file per failed call, `.acme/errors/<f>_<i>.json`: what it threw, where. Written in the background,
- * a bounded number of them; those of calls that are done by now are removed.
+ * Writes one file per failed call, `.acme/errors/<f>_<i>.json`, in the background and up to a limit. The
+ * file is removed when the call later succeeds.
  */
 export class ErrorFiles {
   readonly #paths: RunPaths;
@@ -37,7 +36,7 @@ export class ErrorFiles {
     const { name, message, stack } = error;
     const code = "code" in error ? { code: String(error.code) } : {};
     const what = { index, failed: new Date().toISOString(), name, message, ...code, stack };
-    // At once, since what was given may be large, and is let go of when the call has ended.
+    // Summarize the arguments now, since they may be large and should be freed when the call ends.
     const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
     this.#then(async () => {
       const text = `${JSON.stringify(record, null, 2)}\n`;
@@ -47,7 +46,7 @@ export class ErrorFiles {
     });
   }
 
-  /** The failure that a line of the journal tells of, with the stack and output if it has a file. */
+  /** Rebuilds a failure from its journal entry, adding the stack and output from its error file if that exists. */
   recall({ i, error: text, attempt = 1, worker = "", host = "", job = "" }: FailedEntry) {
     const [name = "Error", ...words] = text.split(": ");
     const kept = readJson<{ code?: string; stack?: string; logTail?: string }>(this.#path(i));
@@ -60,12 +59,12 @@ export class ErrorFiles {
     if (this.#there.delete(index)) this.#then(() => removeFile(this.#path(index)));
   }
 
-  /** Everything is written that could be. */
+  /** Resolves when all pending writes have finished or failed. */
   async written(): Promise<void> {
     await this.#work;
   }
 
-  /** A file that cannot be written costs no run: the error is in the report all the same. */
+  /** Queues a file operation. Its failure is ignored, since the call's error is also in the report. */
   #then(act: () => Promise<void>): void {
     const actIfOwner = () => (this.#owner.check() === "held" ? act() : undefined);
     this.#work = this.#work.then(actIfOwner).catch(() => undefined);

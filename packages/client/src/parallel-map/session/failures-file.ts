@@ -1,5 +1,5 @@
-// `failures.json` of a run folder: the calls that have failed in this session, with their arguments and errors.
-// Knows nothing of the journal.
+// Writes `failures.json` in the run folder: the calls that failed in this session, with their arguments and
+// errors.
 
 import { writeFile } from "node:fs/promises";
 import type { RunPaths } from "@acme/runs";
@@ -17,7 +17,7 @@ export class FailuresFile {
     if (this.#records.length < messageLimits.failuresWritten) this.#records.push(recordOf(failure));
   }
 
-  /** With nothing to tell, the file of an earlier session goes. */
+  /** Writes the file. If no call failed, removes the file of an earlier session instead. */
   async write({ name, failures: path }: RunPaths, calls: number): Promise<void> {
     if (this.#failed === 0) return removeFile(path);
     const failures = this.#records.sort((a, b) => a.index - b.index);

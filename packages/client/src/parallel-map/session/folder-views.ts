@@ -1,5 +1,4 @@
-// Asks workers whether they see the folder of a run and may write there, before any call is sent.
-// Knows nothing of the calls.
+// Checks that workers can see and write to the run folder. The check is submitted before any call.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type FolderSign, type FolderView, viewFolder } from "@acme/calls";
@@ -9,21 +8,20 @@ import type { Client } from "../../client.js";
 import type { Future } from "../../future.js";
 import { FolderNotSharedError } from "../errors/map-errors.js";
 
-/** What workers say of the folder of a run, once they have been asked. */
+/** A pending check of the run folder on the workers. */
 export interface FolderViews {
-  /** @throws FolderNotSharedError naming the hosts that do not see it */
+  /** Rejects with a `FolderNotSharedError` that names the hosts without access. */
   readonly checked: Promise<void>;
 }
 
 /**
- * Asks the workers that write results, all or one on each host. One that is too busy to answer in
- * time is believed: its calls would say the same.
- *
- * @returns when the questions are on their way
+ * Submits the check to all JavaScript workers, or to one per host if there are many. A worker that does not
+ * answer in time passes, since its calls would report the same problem. Resolves once the check has been
+ * submitted.
  */
 export async function askWhoSees(client: Client, sign: FolderSign): Promise<FolderViews> {
   const { workers } = await client.schedulerInfo();
-  // Workers of Python write none, and could not answer.
+  // Dask's workers write no results and cannot run the check.
   const asked = oneEach(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
   const futures = asked.map((address) => {
     return client.submit(viewFolder, [sign], {
@@ -33,7 +31,7 @@ export async function askWhoSees(client: Client, sign: FolderSign): Promise<Fold
     });
   });
   const checked = checkViews(futures, sign);
-  // Whoever waits for it hears of it, unless something else fails before.
+  // Avoid an unhandled rejection if the caller fails before it awaits `checked`.
   checked.catch(() => {});
   await Promise.all(futures.map((future) => future.handedOver()));
   await nextTurn();
@@ -66,7 +64,7 @@ async function answer(future: PromiseLike<FolderView>): Promise<FolderView | und
   try {
     return await Promise.race([future, late]);
   } catch {
-    // A worker that was lost meanwhile is no reason not to begin.
+    // Losing a worker during the check must not prevent the run from starting.
     return undefined;
   } finally {
     clearTimeout(timer);

@@ -1,5 +1,4 @@
-// Finds the results of cancelled calls that finish anyway, so that the container can have them too.
-// Changes nothing.
+// Finds the results of cancelled calls that finish anyway, so that they can be added to the container.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { callLimits } from "@acme/calls";
@@ -9,9 +8,9 @@ type Done = ReadonlyMap<number, unknown>;
 type OnResult = (index: number, result: WrittenResult) => void;
 
 /**
- * Passes them on, by position, until no more arrive.
+ * Polls for late results and passes them to `onResult`, by position, until no more arrive.
  *
- * @param done - the calls that have a result; `onResult` adds to it
+ * @param done - the calls that have a result; `onResult` must add to it
  */
 export async function collectLateResults(
   storedRun: StoredRun,

@@ -1,5 +1,5 @@
-// The place for the pickles of a map from Python. They are written before the map is opened, and so before
-// anybody owns its run. What is in them is not known here.
+// Creates the folder for the pickles of a Python map. They are written before the map is opened, when its
+// run has no owner yet.
 
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -23,11 +23,11 @@ const leftoverAgeMs = 3_600_000;
 
 /** @internal */
 export interface ObjectsFolder {
-  /** The run folder, and the function's name in it; null for a map whose results are no files. */
+  /** The run folder and the function's name in it. Both are null if results are not stored in files. */
   readonly folder: string | null;
   readonly name: string | null;
   readonly objects: string;
-  /** Deletes it after the map, unless a run needs it. */
+  /** Deletes the objects folder, unless a stored run needs it. */
   release(): Promise<void>;
 }
 
@@ -35,7 +35,7 @@ export interface ObjectsFolder {
 export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsFolder> {
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
   if (isTemporary) {
-    // Not in /tmp, which workers on other nodes do not see.
+    // Avoid /tmp, which workers on other nodes cannot see.
     const objects = await mkdtemp(resolve(prefix)).catch(() => mkdtemp(join(homedir(), prefix)));
     await removeEmptyLeftovers(dirname(objects));
     return {
@@ -62,7 +62,7 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   return { folder, name, objects, release };
 }
 
-/** On NFS the folder of an earlier map stays if a worker still had one of its arrays mapped. */
+/** Removes empty folders of earlier maps. On NFS these remain if a worker still had an array memory-mapped. */
 async function removeEmptyLeftovers(parent: string): Promise<void> {
   for (const name of await namesIn(parent).catch(() => [])) {
     const found = name.startsWith(prefix) ? entryAt(join(parent, name)) : undefined;

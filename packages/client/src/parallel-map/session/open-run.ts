@@ -1,6 +1,6 @@
-// Opens a run for a map: becomes its owner and plans it, which changes nothing that a reader sees. The plan is
-// accepted later, once the function and the cluster have been, so that a refused update costs nothing. The
-// coordinator of a detached run does not plan: it continues the plan that was accepted at submission.
+// Opens the run of a map: becomes its owner and computes a plan, without any change visible to readers. The
+// plan is accepted later, once the function and cluster have been checked, so that a rejected update loses
+// no results. A coordinator does not plan; it continues the plan that was accepted at submission.
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -45,22 +45,22 @@ import {
 /** A run that this process owns. */
 export interface OwnedRun {
   readonly owner: Ownership;
-  /** The folder as it was found, and its calls with the removed ones. */
+  /** The state of the folder when it was opened. `calls` includes removed calls. */
   readonly state: RunState;
   readonly calls: readonly CallState[];
-  /** The run with its plan, accepted or about to be. */
+  /** The run as it will be stored once the plan is accepted. */
   readonly storedRun: StoredRun;
-  /** Undefined for a coordinator. */
+  /** The serialized map and its plan. Undefined for a coordinator. */
   readonly planned: (PackedMap & Pick<ProposedPlan, "compared">) | undefined;
-  /** The results that count, by position. */
+  /** The results that remain valid, by position. */
   readonly kept: ReadonlyMap<number, StoredResult>;
-  /** Nothing of the run was there before. */
+  /** Whether this session created the run. */
   readonly isNew: boolean;
-  /** Warnings about the resources of an earlier start that this one lacks. */
+  /** Warnings about resources that an earlier session requested and this session does not. */
   readonly sizeNotes: readonly string[];
-  /** The container has all results and stays as it is, and the files of the calls may be gone. */
+  /** True if the container holds all results and will not be rewritten. The per-call files may have been deleted. */
   readonly isInside: boolean;
-  /** The container has all results and says all that it would say if it were written again. */
+  /** True if the container is complete and rewriting it would change nothing. */
   readonly isSettled: boolean;
 }
 
@@ -109,7 +109,7 @@ async function withPlan(
   const isSettled =
     isComplete(planned) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
   if (!isSettled && copiesResults(map, storedRun, planned.calls)) {
-    // Nothing damaged is to be copied over a result that the container has.
+    // Verify every result file, so that a damaged file is not copied over a good result in the container.
     const calls = await allCalls(state, -1);
     planned = { ...planned, calls, compared: { ...compared, plan: compared.planFor(calls) } };
   }
@@ -141,7 +141,7 @@ async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<S
 const isAllInside = async (state: RunState): Promise<boolean> =>
   isInContainer(state.storedRun.run) && (await state.held())?.isWhole === true;
 
-/** The files of the calls go once the container has everything. */
+/** Whether the per-call files are deleted once the container holds all results. */
 export const cleansUp = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
   options.cleanupPayload === true || output === "single";
 
@@ -161,7 +161,7 @@ async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<bool
   );
 }
 
-/** Removes what there is of a run that could not begin, unless an earlier session did. */
+/** Releases a run whose session failed to start, and deletes the run if that session created it. */
 export async function discardRun(
   { owner, storedRun: { paths }, isNew }: OwnedRun,
   how: { readonly withContainer: boolean },
@@ -174,7 +174,7 @@ export async function discardRun(
   await discardRunFolder(paths, how);
 }
 
-/** Removes the records of a run that could not begin. Guests keep theirs, which are folders in this one. */
+/** Removes the records of a run that failed to start. Subfolders with the records of other functions are kept. */
 async function removeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
   const { records, errors, observed, sources } = paths;
   await owner.abandon();

@@ -1,5 +1,4 @@
-// Answers what Python asks about a map's folder before it computes or debugs that map.
-// Changes nothing in the folder.
+// Answers read-only queries about a run folder, which Python sends before it computes or debugs a map.
 
 import { callEnvironment, seed31Of, seedOf } from "@acme/calls";
 import type { PickledFunction, StoredRequest, VariablesRequest } from "@acme/protocol";

@@ -1,5 +1,5 @@
-// Plans a map against the run in its folder: finds its place there, loads the run's state, has the two
-// compared, and works out the records that accepting the plan would write. Changes nothing, and owns nothing.
+// Computes the plan for a map: locates and loads its run, compares the two, and prepares the records that
+// accepting the plan would write. This is read-only and does not require owning the run.
 
 import { randomInt, randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -43,11 +43,11 @@ import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import type { MapInFolder } from "../rerun/run-files.js";
 import { storedCodeOf } from "../rerun/stored-code.js";
 
-/** A map whose results are to be files, and where. */
+/** A map that stores its results in files, with their location. */
 export interface MapOnDisk extends MapInFolder {
   readonly rules: StorageRules;
   readonly folder: string;
-  /** Of the function in file names. */
+  /** The function's name as used in file names. */
   readonly name: string;
   readonly hashElsewhere: HashFiles;
 }
@@ -55,17 +55,17 @@ export interface MapOnDisk extends MapInFolder {
 export interface PackedMap
   extends Pick<ComparisonInput, "code" | "inputs">,
     Pick<MapDefinition["inputs"], "requests"> {
-  /** Of a function that Python has pickled: the files that hold it and its arguments. */
+  /** For a pickled Python function, the files that hold the function and its arguments. */
   readonly objectFiles: readonly string[] | undefined;
 }
 
 /** A plan, and what it was made from. */
 export interface ProposedPlan {
   readonly state: RunState;
-  /** As the state has found them, also the removed ones. */
+  /** The stored state of every call, including removed calls. */
   readonly calls: readonly CallState[];
   readonly compared: Comparison;
-  /** How results are stored, if that differs from what a run without results was begun with. */
+  /** The new storage settings, if they changed. This is allowed only for a run without results. */
   readonly storage: Partial<RunFile>;
 }
 
@@ -86,12 +86,12 @@ export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
   return { code, inputs: await encodeInputs(inputs), requests: inputs.requests, objectFiles };
 }
 
-/** What an update would do. */
+/** Reports what an update would do, without changing anything. */
 export async function planOnly(
   asked: MapDefinition,
   hashElsewhere: HashFiles,
 ): Promise<PlanReport> {
-  // A map without a folder has nothing to compare with, like one whose folder is not there.
+  // Without `outputDir` there is no run to compare with, so use a folder that does not exist.
   const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
   const map = { ...(await mapOnDisk(asked, hashElsewhere)), folder };
   const packed = await packMap(map);
@@ -101,13 +101,18 @@ export async function planOnly(
   return planReport(map, compared, { ...run, ignore: ignoredBy(map, run) });
 }
 
-/** The records of this function: the main ones unless another function has them. @throws OutputExistsError */
+/**
+ * Returns the paths of this function's run. It is a guest if another function has the folder's main
+ * records.
+ *
+ * @throws OutputExistsError
+ */
 export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk) {
   const first = await readRunFile(runPaths(folder, { name }).run);
   const isGuest = first !== undefined && first.name !== name;
   const paths = runPaths(folder, { name, kind, isGuest });
   if ((await readRunFile(paths.run)) !== undefined) return { paths, isGuest };
-  // Files that a run without a folder of its own would write over.
+  // Refuse to overwrite existing files that belong to no recorded run.
   const places =
     kind === "serialized" ? await resultFilesIn(paths) : [paths.payload, paths.container];
   for (const path of places) if (existsNow(path)) throw new OutputExistsError(path);
@@ -120,7 +125,7 @@ async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
   return last === undefined ? [] : [join(payload, last)];
 }
 
-/** Without code: that is added as for any run whose code is new. */
+/** Creates the record of a new run. Its code version is added later, in the same way as after a code change. */
 export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
   const { fn, inputs, rules, name, options } = map;
   return {
@@ -154,13 +159,18 @@ export async function planRun(
 }
 
 export async function allCalls(state: RunState, checksSinceMs: number): Promise<CallState[]> {
-  // A new run has nothing to look for.
+  // A new run has no stored calls.
   if (state.storedRun.run.code.length === 0) return [];
   const checks = { checksSinceMs };
   return [...(await state.calls(checks)), ...(await state.removedCalls(checks))];
 }
 
-/** Results that were stored or made otherwise do not belong together. @throws InputsChangedError, ArgumentError */
+/**
+ * Returns the changed storage settings and seed. They cannot change once the run has results, which must
+ * all be consistent.
+ *
+ * @throws InputsChangedError, ArgumentError
+ */
 function otherStorage(
   { rules, options }: MapOnDisk,
   { run, paths }: StoredRun,
@@ -196,15 +206,20 @@ const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | un
 export function needsRevision({ state, calls, compared }: ProposedPlan): boolean {
   const { run } = state.storedRun;
   if (run.code.length === 0) return false;
-  // In an older folder a file may have the name of a pending call.
+  // In a folder of an older format, a stale file may have the name of a pending call's result.
   const hasCalls = compared.plan.pending.length > 0;
   const migrates = isOlderRun(run) && hasCalls;
-  // After a crash, the journal's line of a result that was lost would be taken for that of its successor.
+  // Without a new revision, the journal entry of a lost result could be mistaken for its replacement's
+  // after a crash.
   const replacesLost = hasCalls && calls.some(({ entry, newest }) => entry && !newest);
   return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }
 
-/** The run as it is once the plan has been accepted. @param staysInside - its container is not replaced */
+/**
+ * Returns the run as it will be once the plan is accepted.
+ *
+ * @param staysInside - true if the container holds all results and will not be replaced
+ */
 export function nextRun(
   map: MapOnDisk,
   packed: PackedMap,

@@ -1,6 +1,5 @@
-// The folder of one run while this process computes it: what became of each call goes into its
-// journal once, and the container, `failures.json` and `provenance.json` are made from that. How
-// calls are made is not known here.
+// Manages a run folder during one session. The outcome of each call is recorded once in the journal, and
+// the container, `failures.json` and `provenance.json` are derived from those outcomes.
 
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -57,26 +56,26 @@ import { hashHere, type SessionFiles } from "./session-files.js";
 import { doneEntry, failedEntry, recordSession } from "./session-records.js";
 import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
-/** How a session ended; `done` and `failed`: every call has. */
+/** How a session ended. With `done` and `failed`, every call has finished. */
 export type SessionOutcome = "done" | "failed" | "cancelled";
 
 export class RunSession {
-  /** What there is to tell about the place. */
+  /** Messages about old run folders, from the cleanup at the start. */
   notes: readonly string[] = [];
-  /** The function's name in file names, where the folder holds runs of several. */
+  /** The function's name in file names. Set only if the folder holds several runs. */
   nameInFolder: string | undefined;
-  /** For the attributes of results; travels with the calls. */
+  /** Sent with the calls, and stored in the attributes of their results. */
   readonly origin: ResultOrigin;
-  /** Nothing of the run was there before. */
+  /** Whether this session created the run. */
   readonly isNew: boolean;
-  /** Counts how often this run was begun: 1 for a new one. */
+  /** The number of this session, starting at 1. */
   readonly session: number;
-  /** How many results there were from earlier sessions. */
+  /** The number of results kept from earlier sessions. */
   readonly found: number;
   readonly files: SessionFiles;
   readonly container: SessionContainer;
   readonly usages = new CallUsages();
-  /** What is on disk, whole, of each call that is done; by position. */
+  /** The stored result of each successful call, by position. */
   readonly done = new Map<number, WrittenResult>();
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
@@ -88,7 +87,7 @@ export class RunSession {
   #where: SessionFacts | undefined;
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
-  /** Of inputs that come only when they are read. */
+  /** The arguments read so far, if the inputs are lazy. */
   readonly #taken: TakenArguments | undefined;
 
   private constructor(setup: SessionSetup) {
@@ -121,8 +120,8 @@ export class RunSession {
   }
 
   /**
-   * Makes the folder of a run, or plans how to go on with the run that is in it. Such a run is not changed
-   * before its plan is accepted.
+   * Creates a run, or plans how to continue an existing run, which stays unchanged until the plan is
+   * accepted.
    *
    * @throws OutputExistsError if there are results without records; RunInUseError, InputsChangedError,
    *   CodeChangedError, FunctionShipError; ArgumentError, Hdf5Error for attributes that cannot be stored
@@ -144,19 +143,20 @@ export class RunSession {
       run = await openRun(map);
       folder = new RunSession(await readSessionSetup(map, run, { start: await starting, own }));
       folder.notes = notes;
-      // A new run has nothing to lose, and can be looked at while it waits for its cluster.
+      // Store a new run at once: it has no results to lose, and can then be inspected while it waits for a
+      // cluster.
       if (run.isNew) await folder.accept();
       if (holdsSeveral(place)) folder.nameInFolder = folder.paths.name;
       return folder;
     } catch (error) {
-      // A run that is there already, perhaps in other hands, is none of ours to tidy up.
+      // If the run could not be opened, leave its files alone, since another process may own them.
       if (run === undefined) await removeIfEmpty(place);
       else await (folder?.discard() ?? discardRun(run, { withContainer: false }));
       throw error;
     }
   }
 
-  /** Makes the plan that of the run. Beginning, closing and handing over do so if nobody has. */
+  /** Stores the plan, unless that has been done. `begin`, `close` and `handOver` call this too. */
   async accept(): Promise<void> {
     if (this.#accepted !== undefined) return;
     await this.#run.owner.refresh();
@@ -175,20 +175,20 @@ export class RunSession {
       this.files,
     );
     this.#watch.add(storedRun.paths.payload);
-    // Those that were written back from the container have other checksums.
+    // Refresh the results, since files restored from the container have new checksums.
     for (const at of kept.keys()) {
       const result = this.#accepted.results.get(taskIdAt(storedRun.calls, at)) as StoredResult;
       this.done.set(at, result.written);
     }
   }
 
-  /** @throws NoRunError, FunctionShipError unless a coordinator could make the map again from its records */
+  /** @throws NoRunError, FunctionShipError if a coordinator could not restore the map from its records */
   async checkRestorable(): Promise<void> {
     const { planned, storedRun } = this.#run;
     if (planned !== undefined) await checkRestorable(planned, storedRun);
   }
 
-  /** The size of its inputs as they are stored; 0 for a coordinator. */
+  /** The size of the serialized inputs, or 0 for a coordinator. */
   get inputBytes(): number {
     return (this.#run.planned?.inputs.frames ?? []).reduce((sum, one) => sum + one.byteLength, 0);
   }
@@ -197,7 +197,7 @@ export class RunSession {
     return this.#run.storedRun.run.inputs.stored;
   }
 
-  /** The plan in words, if an update was asked for. */
+  /** The plan as text, if an update or redo was requested. */
   get planLines(): readonly string[] {
     const { map, run } = this.#setup;
     const { update, redo } = map.options.resume ?? {};
@@ -205,7 +205,7 @@ export class RunSession {
     return planReport(map, run.planned.compared, run.storedRun.run).lines;
   }
 
-  /** What makes the results doubtful, and what was wrong with their files; each only once. */
+  /** Returns the warnings about results, files and resources that have not been shown yet. */
   takeWarnings(): string[] {
     const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#setup.map, this.#run)];
     const all = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeNotes];
@@ -217,13 +217,13 @@ export class RunSession {
     return this.#setup.habits;
   }
 
-  /** Stores a warning about the calls of this session, which has been shown. */
+  /** Stores a warning about this session's calls. The caller has already printed it. */
   warn(text: string): void {
     this.#shown.add(text);
     this.#runFile.warn(text);
   }
 
-  /** Stores why calls wait or have stopped, in place of the reason before. The next plan drops it. */
+  /** Stores why calls are waiting or have stopped, replacing any earlier reason. The next plan clears it. */
   explain(text: string | undefined): void {
     if (text !== undefined) this.#shown.add(text);
     this.#runFile.replaceWarnings("session", text === undefined ? [] : [text]);
@@ -245,15 +245,12 @@ export class RunSession {
     return this.#run.storedRun.paths;
   }
 
-  /** The container had all results when the run was opened: the files of the calls may be gone. */
+  /** Whether the container held all results when the run was opened. If so, the per-call files may be gone. */
   get isInside(): boolean {
     return this.#run.isInside;
   }
 
-  /**
-   * Aborted when going on makes no sense: the folder is gone, or another process has taken the run over.
-   * The reason is the error to throw.
-   */
+  /** Aborted if the folder disappears or another process takes the run over. The reason is the error to throw. */
   get lost(): AbortSignal {
     return this.#watch.lost;
   }
@@ -274,22 +271,23 @@ export class RunSession {
   }
 
   /**
-   * Accepts the plan, writes down that calls are about to be sent, and makes the container, so that results
-   * can be looked at while there are more to come.
+   * Accepts the plan, records the start of the session, and creates the container, so that results can be
+   * read while the map is running.
    *
-   * @param client - its workers are asked whether they see the folder
-   * @throws FolderNotSharedError; OutputExistsError if somebody else has made the container meanwhile
+   * @param client - the client whose workers are checked for access to the folder
+   * @throws FolderNotSharedError; OutputExistsError if another process has created the container meanwhile
    */
   async begin(where: SessionFacts, client?: Client): Promise<void> {
     const { session, paths, isNew } = this;
     this.#where = where;
-    // The payload folder of a tidied run comes back with the plan.
+    // A tidied run has no payload folder until the plan is accepted.
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
     const sign = { run: paths.run, runId: this.origin.runId, payload };
-    // The workers of an earlier coordinator have answered already, and are busy.
+    // Skip the check after a takeover: the workers passed it under an earlier coordinator, and are busy.
     const isTakeOver = session > (this.#setup.map.coordinator?.session ?? session) + 1;
     const views = client && !isTakeOver ? await askWhoSees(client, sign) : undefined;
-    // A new run makes its container meanwhile, since that can be undone.
+    // Change an existing run only after the check has passed. A new run need not wait, since it can be
+    // discarded.
     if (!isNew) await views?.checked;
     // The cluster may have taken hours to start, and the folder may hold another run by now.
     await this.#run.owner.refresh();
@@ -306,7 +304,7 @@ export class RunSession {
     for (const one of all) if (one.status === "rejected") throw one.reason;
   }
 
-  /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
+  /** Records a successful call. The journal is buffered, so this does no I/O unless the result file must be moved. */
   finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
@@ -320,22 +318,22 @@ export class RunSession {
     done.set(index, this.container.add(index, written));
   }
 
-  /** A call failed for good. */
+  /** Records a call that has failed and will not be retried. */
   failed(failure: MapFailure): void {
     this.#journal.add(failedEntry(failure, this.origin.codeHash));
     this.#errors.keep(failure);
     this.#failures.add(failure);
-    // That the folder is gone may be the reason, and then the other calls need not be tried.
+    // The call may have failed because the folder is gone, in which case the run should stop.
     this.#watch.lookSoon();
   }
 
-  /** A call was killed, and goes on in a larger job. */
+  /** Records that a call was killed and will be retried in a larger job. */
   grown(index: number, attempt: number, size: JobSize): void {
     const i = taskIdAt(this.calls, index);
     this.#journal.add({ state: "larger", t: Date.now(), i, attempt, size });
   }
 
-  /** How a call has fared under the earlier coordinators of a detached run: one that failed is not made again. */
+  /** Returns a call's failure or larger job size under an earlier coordinator. Such failures are not retried. */
   setback(index: number) {
     const since = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
     const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
@@ -345,15 +343,15 @@ export class RunSession {
   }
 
   /**
-   * What a call was given, where that is not known beforehand.
+   * Records the arguments of a call, if the inputs are lazy.
    *
-   * @throws InputsChangedError if the result of an earlier start was made from other arguments
+   * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
   take(index: number, args: () => readonly unknown[]): void {
     if (this.done.has(index) && this.#taken?.differs(index, args())) {
       throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
     }
-    // A result of an earlier start stays with the arguments that made it.
+    // Keep the recorded arguments of a result from an earlier session.
     if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
   }
 
@@ -365,11 +363,11 @@ export class RunSession {
   }
 
   /**
-   * Writes what is there into the container, and what failed beside it, and lets go of the folder: others
-   * may go on with the run. Call it once, whatever happened.
+   * Finishes the container, writes `failures.json` and releases the folder. Call this once, however the
+   * session ended.
    *
-   * @param count - calls of the run; Infinity: as many as have ended, if it was cut short
-   * @param options - `goesOn`: calls that were cancelled may end all the same
+   * @param count - the number of calls, or Infinity if lazy inputs were not read to the end
+   * @param options - `goesOn` is true if cancelled calls may still finish
    */
   async close(
     outcome: SessionOutcome,
@@ -389,7 +387,8 @@ export class RunSession {
           );
         }
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
-        // The files of the calls have everything, and one file for all is not worth much before its end.
+        // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
+        // have the results.
         const isCut = outcome === "cancelled" && kind === "single";
         if (!isCut) isAllInside = await this.#writeResults(count);
       }
@@ -399,7 +398,10 @@ export class RunSession {
     }
   }
 
-  /** Says what has changed while calls ran, and drops an older container that is no longer the only copy. */
+  /**
+   * Records warnings about files that changed during the calls, and deletes an old container that is no
+   * longer needed.
+   */
   async #reviewFiles(how: { readonly waits: boolean }): Promise<void> {
     const { storedRun, kept } = this.#run;
     const made = {
@@ -432,7 +434,7 @@ export class RunSession {
     return isAllInside;
   }
 
-  /** Lets go of a run that is stored, for a coordinator to make its calls. */
+  /** Stores the run and releases it, so that a coordinator can run its calls. */
   async handOver(): Promise<void> {
     await this.accept();
     await this.files.save();
@@ -455,22 +457,24 @@ export class RunSession {
       }
       if (this.#taken !== undefined) {
         const { frames } = await encodeValue(this.#taken.taken);
-        // On a full disk the journal matters more; the next start reads the arguments again.
+        // Ignore errors such as a full disk, so that the journal is still written. The next session rereads
+        // the arguments.
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
       }
       journal.add({ state: "ended", t: Date.now(), outcome });
       const synced = Promise.all([journal.sync(), this.#errors.written(), this.#runFile.written()]);
       await this.#writeProvenance({ ended: new Date().toISOString(), outcome }, synced);
-      // While the run is still ours: the next update links to these files. Those that stay do no harm.
+      // Delete before releasing the run, since the next update may link to these files. Leftover files are
+      // harmless.
       if (dropsFiles) await dropCopied(this.#run.storedRun, { withRemoved: false }).catch(() => 0);
     } finally {
       await journal?.close();
-      // Whatever went wrong, such as a full disk: whoever goes on with the run is not to wait.
+      // Release even after an error such as a full disk, so that the next owner does not have to wait.
       await (this.lost.aborted ? owner.abandon() : owner.release());
     }
   }
 
-  /** Undoes `open`; for a run that could not begin. */
+  /** Undoes `open` for a session that failed to start. */
   async discard(): Promise<void> {
     await this.#watch.end();
     await this.#accepted?.journal.close();

@@ -1,5 +1,5 @@
-// What makes the results of a run doubtful. It is stored with the run, so that it is also seen by whoever
-// reads the results the next morning. Prints nothing itself.
+// Collects warnings about the results of a run, and stores them in `run.json` so that later readers see
+// them too.
 
 import { dirname } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -20,7 +20,7 @@ import { manyFilesText } from "../report/file-count.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
-/** Those of a run once its plan is accepted. */
+/** Returns the warnings that the run will have once its plan is accepted. */
 export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<RunWarning[]> {
   const { storedRun, planned, state } = run;
   const stored = Array.isArray(state.storedRun.run.warnings) ? state.storedRun.run.warnings : [];
@@ -28,7 +28,7 @@ export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<Run
   const { warnings, keptRevisions } = planned.compared.plan;
   const { inputWarnings } = map.options;
   const revision = storedRun.run.revision ?? 0;
-  // Results of a generator's calls are not in the plan.
+  // With lazy inputs the plan does not list the kept results, so keep all warnings.
   const isAboutKept = (one: RunWarning) =>
     map.inputs.isLazy || keptRevisions.has(one.revision as number);
   const all: RunWarning[] = [
@@ -39,7 +39,7 @@ export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<Run
   ];
   const mixed = await otherInterpreter(map, run);
   if (mixed === undefined) return all;
-  // It holds for as long as one of the older results stays.
+  // Attach the warning to the oldest kept revision, so that it lasts as long as those results.
   return withWarning(all, {
     of: "calls",
     text: mixed,
@@ -57,17 +57,20 @@ async function otherInterpreter(map: MapOnDisk, run: OwnedRun): Promise<string |
   return `earlier results were computed by the interpreter ${before}, and later ones by ${now}; ${option} chooses one`;
 }
 
-/** `python` and `python3` of one environment. Links into other folders lead out of a virtual one. */
+/**
+ * Whether two paths name one interpreter, like `python` and `python3`. The folders must match, since
+ * different virtual environments link to the same binary.
+ */
 const isSameInterpreter = (a: string, b: string): boolean =>
   dirname(a) === dirname(b) && (a === b || isSameFile(a, b));
 
-/** The same list if it has that text already, or is full. */
+/** Appends a warning, unless it is a duplicate or the list is full. */
 function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] {
   const isKnown = warnings.some(({ text }) => text === warning.text);
   return isKnown || warnings.length >= rerunLimits.warnings ? warnings : [...warnings, warning];
 }
 
-/** What has become of files that were found damaged when the run was opened. */
+/** Returns messages about the damaged result files found when the run was opened, and how they are replaced. */
 export function damageNotes({ calls }: OwnedRun): string[] {
   const note = (isKept: boolean, what: string) => {
     const damaged = damagedFiles(calls.filter(({ newest }) => (newest !== undefined) === isKept));
@@ -76,7 +79,7 @@ export function damageNotes({ calls }: OwnedRun): string[] {
   return [...note(false, "computed again"), ...note(true, "restored from the container")];
 }
 
-/** That the calls which are left may exhaust a quota of files. */
+/** Returns a warning if the remaining calls may exhaust a file quota. */
 export function manyFilesNotes(
   { inputs, rules, options }: MapOnDisk,
   { calls }: OwnedRun,
@@ -86,7 +89,7 @@ export function manyFilesNotes(
   return text === undefined ? [] : [text];
 }
 
-/** `run.json` while a session goes on, in which it gets further warnings. */
+/** Rewrites `run.json` during a session, as warnings are added. */
 export class RunFileWriter {
   #run: RunFile;
   #warnings: RunWarning[];
@@ -114,7 +117,7 @@ export class RunFileWriter {
     this.#change(withWarning(this.#warnings, { of: "calls", text, revision }));
   }
 
-  /** Puts what holds now in place of the earlier warnings of that kind. */
+  /** Replaces all warnings of one kind. */
   replaceWarnings(kind: "files" | "session", texts: readonly string[]): void {
     if (texts.length === 0 && !this.#warnings.some(({ of }) => of === kind)) return;
     const others = this.#warnings.filter(({ of }) => of !== kind);
@@ -124,7 +127,8 @@ export class RunFileWriter {
   #change(warnings: RunWarning[]): void {
     if (isDeepStrictEqual(warnings, this.#warnings)) return;
     this.#warnings = warnings;
-    // They are printed too, and a full disk is reported by the results that do not fit.
+    // Ignore write errors: warnings are also printed, and a full disk is reported when a result cannot be
+    // written.
     this.#write().catch(() => undefined);
   }
 

@@ -1,5 +1,5 @@
-// The container of a run while this process computes it: begun so that results can be looked at early, and
-// finished from the results that there are in the end. Knows nothing of the journal or of failures.
+// Manages the container during a session. It is created at the start, so that results can be read early,
+// and finished with the results that exist at the end.
 
 import { type Attributes, inspectFile, syncFolder } from "@acme/hdf5";
 import {
@@ -30,19 +30,19 @@ interface Contents {
   readonly usages: CallUsages;
   /** The results by position; it grows while calls run. */
   readonly done: ReadonlyMap<number, WrittenResult>;
-  /** Of inputs that come only when they are read. */
+  /** The arguments read so far, if the inputs are lazy. */
   readonly taken: TakenArguments | undefined;
   readonly inputs: ContainerContent["inputs"];
 }
 
 export class SessionContainer {
-  /** Why it has only links to the results; undefined if it has them, or is not finished. */
+  /** Why the container holds only links. Undefined if it holds the results or is not finished. */
   linkedBecause: LinkReason | undefined;
-  /** What it has, once finished, of the objects that calls returned. */
+  /** The fields of object results that the finished container holds. */
   fields: ContainerFields | undefined;
-  /** It is the first container of its run. */
+  /** Whether this session created the run's first container. */
   isBegunHere = false;
-  /** The files of the calls go once it has everything. */
+  /** Whether the per-call files are deleted once the container holds all results. */
   readonly replacesFiles: boolean;
   readonly #run: OwnedRun;
   readonly #done: Contents["done"];
@@ -81,7 +81,7 @@ export class SessionContainer {
     this.replacesFiles = cleansUp(map, run.storedRun.run);
   }
 
-  /** Undefined where there is none: with `"serialized"`. */
+  /** The container's path. Undefined for `"serialized"` output, which has no container. */
   get path(): string | undefined {
     return this.#content.kind === "serialized" ? undefined : this.#content.paths.container;
   }
@@ -90,12 +90,15 @@ export class SessionContainer {
     return this.#content.kind === "packed";
   }
 
-  /** Of each call, by its position. */
+  /** The result of each call, by position. */
   get results(): (WrittenResult | undefined)[] {
     return Array.from({ length: this.#content.count }, (_, i) => this.#done.get(i));
   }
 
-  /** @param recorded - the records of the session, which must be on disk before the container changes */
+  /**
+   * @param recorded - resolves when the session's records are on disk, which must happen before the
+   *   container changes
+   */
   async begin(recorded: Promise<unknown>): Promise<void> {
     if (this.#content.kind !== "files" || this.#run.isInside) return;
     if (!this.#run.isNew) {
@@ -106,7 +109,7 @@ export class SessionContainer {
     this.isBegunHere = true;
   }
 
-  /** With the results that there are now; of inputs that come as they are read, also their number. */
+  /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
   #contentOf(count: number): ContainerContent {
     const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
     const inputs = this.#taken ? takenColumns(this.#taken.taken, count) : this.#content.inputs;
@@ -114,7 +117,10 @@ export class SessionContainer {
     return { ...this.#content, count, attributes, inputs, results };
   }
 
-  /** @returns the result as it is to be remembered: with its small values only while they are of use and fit */
+  /**
+   * Adds a result, and returns the version to keep in memory. Its inline values are kept only if they are
+   * still needed and within the limit.
+   */
   add(index: number, written: WrittenResult): WrittenResult {
     const { small, content, ...withoutValues } = written;
     this.#content.earlyFields?.add(index, withoutValues, content);
@@ -124,13 +130,14 @@ export class SessionContainer {
     return this.#elementsKept <= storageLimits.elementsKept ? written : withoutValues;
   }
 
-  /** @returns whether it has the results of all calls, so that their files are not needed */
+  /** Finishes the container. Returns true if it holds all results, so that the per-call files are not needed. */
   async finish(count: number): Promise<boolean> {
     const { isInside, isSettled, kept } = this.#run;
     const { early, results, ...content } = this.#contentOf(count);
     const { paths } = content;
     this.#content = content;
-    // An earlier session may have been stopped while it removed files.
+    // A complete container is reported again, since an earlier session may have been stopped while deleting
+    // the per-call files.
     let isWhole = isInside && this.#done.size === kept.size;
     if (!isInside && !isSettled) {
       await syncFolder(paths.payload);
@@ -146,10 +153,7 @@ export class SessionContainer {
     return isWhole;
   }
 
-  /**
-   * Files of values that are in another form than was asked for, `.msgpack` and `.pickle`; once it is
-   * finished, without those that have none.
-   */
+  /** The result files that fell back to `.msgpack` or `.pickle`. After `finish`, empty results are excluded. */
   get fallbacks(): readonly string[] {
     const usual = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
     return this.results.flatMap((result) => {
@@ -158,20 +162,20 @@ export class SessionContainer {
     });
   }
 
-  /** It is linked, and has no `result_0` although a shape was given. */
+  /** Whether the container is linked and lacks the stacked `result_0` that `resultShape` requested. */
   get lacksView(): boolean {
     const { isLinked, layout, count } = this.#content;
     return isLinked === true && layout !== null && !isSafeView(count, this.results);
   }
 
-  /** Rows and columns of what a call returned that may have been meant as a matrix. */
+  /** The rows and columns of a list-of-lists result that may have been meant as a matrix. */
   get rows(): readonly [number, number] | undefined {
     const shapes = this.results.find((result) => result?.isRows)?.shapes;
     return shapes && [shapes.length, shapes[0]?.[0] as number];
   }
 }
 
-/** The calls whose file in the payload folder may not be their result, so that no link must lead to it. */
+/** Returns the numbers of the calls whose payload file may be stale. The container must not link to those files. */
 function idsWithOtherFiles({ storedRun, state, calls }: OwnedRun): Set<number> {
   const ids = new Set(
     storedRun.calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined),

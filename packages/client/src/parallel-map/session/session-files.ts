@@ -1,6 +1,6 @@
-// Keeps the record of a run's files right during one session: enters the versions of its plan, has them
-// hashed while the cluster starts, tells workers what to watch, and at the end finds what has changed
-// meanwhile. Which results are valid is decided by plans.
+// Maintains the record of a run's input and code files during a session. Records the file versions of the
+// plan, hashes them while the cluster starts, tells workers which files to watch, and finally detects
+// changes made during the calls.
 
 import { join } from "node:path";
 import { filesOf, hashFile, readDeclared, type WatchRules } from "@acme/calls";
@@ -32,7 +32,7 @@ import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.j
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
-/** One after the other, in this process. */
+/** Hashes files one at a time in this process. */
 export const hashHere: HashFiles = async (paths) => {
   const stamps = [];
   for (const path of paths) stamps.push(await hashFile(path));
@@ -42,7 +42,7 @@ export const hashHere: HashFiles = async (paths) => {
 export const hashOnWorkers =
   (client: Client): HashFiles =>
   async (paths) => {
-    // Never by content of the arguments: the same path has another hash the next time.
+    // The tasks are not pure, since the same path may have different content next time.
     const futures = client.map(hashFile, [paths], { pure: false });
     try {
       return await Promise.all(futures.map((future) => future.result().catch(() => undefined)));
@@ -56,13 +56,13 @@ const storedSources = ({ paths }: OwnedRun["storedRun"], { watched }: FileRecord
 
 export class SessionFiles {
   readonly record: FileRecord;
-  /** The user's modules as the calls run them. */
+  /** The sources of the user's modules that the calls run. */
   readonly sources: readonly Source[];
   readonly #map: MapOnDisk;
   readonly #run: OwnedRun;
-  /** Small files are hashed while the cluster starts. Gives the others. */
+  /** Hashes the small files while the cluster starts, and resolves to the paths of the large files. */
   readonly #hashedSmall: Promise<readonly string[]>;
-  /** Undefined: no call has been sent. */
+  /** The hashing of large files. Undefined until calls are about to be sent. */
   #hashing: Promise<void> | undefined;
 
   private constructor(
@@ -120,7 +120,10 @@ export class SessionFiles {
     return new SessionFiles(map, run, record, sources);
   }
 
-  /** Undefined where calls are not watched: on Dask's workers, and in a run that an earlier version detached. */
+  /**
+   * The rules for watching files on workers. Undefined on Dask's workers, and for a run detached by an
+   * earlier release.
+   */
   get rules(): WatchRules | undefined {
     const { fn, options, cwd } = this.#map;
     const { storedRun, calls } = this.#run;
@@ -145,11 +148,11 @@ export class SessionFiles {
     };
   }
 
-  /** What the owner adds to the lines of workers when it accepts the plan. */
+  /** The observations that the owner records, in addition to the workers', when it accepts the plan. */
   get ownLines(): ObservedLine[] {
     const { planned, storedRun } = this.#run;
     const { files, plan } = planned?.compared ?? {};
-    // Nobody will say which of these have started.
+    // Unwatched calls do not record their start, so mark all outdated calls as started now.
     const unwatched = this.record.watched === undefined ? [...(plan?.outdated.values() ?? [])] : [];
     const revision = storedRun.run.revision ?? 0;
     const started = unwatched.flat().map((i) => ({ state: "started", i, revision }) as const);
@@ -163,7 +166,10 @@ export class SessionFiles {
     if (!isOlderRun(run) && this.#run.owner.check() === "held") await this.record.save(paths.files);
   }
 
-  /** Calls are about to be sent. @param client - undefined: they are made in this process */
+  /**
+   * Starts hashing the large files on workers, or in this process if there is no client. Call this before
+   * sending calls.
+   */
   begin(client: Client | undefined): void {
     const hash = client === undefined ? hashHere : hashOnWorkers(client);
     this.#hashing = (async () => {
@@ -171,16 +177,17 @@ export class SessionFiles {
       const large = await survey.hashRest((path) => this.record.table.latest(path) !== undefined);
       await survey.hashOnWorkers(large, hash);
       await this.save();
-      // Without a hash, a file whose time changes counts as changed: safe, if wasteful.
+      // Ignore errors. A file without a hash counts as changed if its timestamp changes, which is wasteful
+      // but safe.
     })().catch(() => undefined);
   }
 
   /**
-   * Compares the results with the files as they are at the end of the calls.
+   * Checks the results against the state of the files after the calls.
    *
-   * @param results - by position
-   * @param options - `waits`: for the hashes of large files
-   * @returns what makes results doubtful; undefined if no call was sent
+   * @param results - the results by position
+   * @param options - `waits` is true to wait for the hashes of large files
+   * @returns warnings about the results, or undefined if no call was sent
    */
   async end(
     results: ReadonlyMap<number, ResultFacts>,
@@ -197,14 +204,14 @@ export class SessionFiles {
     const read = new Set(
       [...observations.reads(), ...observations.namedReads()].map(([path]) => path),
     );
-    // After Ctrl-C the next plan does it, for the files that are still the same.
+    // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await survey.hashRest((path) => read.has(path));
     const made = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
     for (const pattern of new Map(made.map((one) => [one.path, one])).values()) {
       const found = filesOf(pattern) ?? [];
       if (found[0] !== pattern.path) this.record.products.set(pattern.path, found.length);
     }
-    // A full disk is reported by the results that do not fit.
+    // Ignore write errors, since a full disk is reported when a result cannot be written.
     await mergeObservations(storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
     const { sha256: version = "", doubt } = storedRun.run.code.at(-1) ?? {};
@@ -230,7 +237,10 @@ export class SessionFiles {
     return [...this.#mixedScripts(files), ...warnings];
   }
 
-  /** Calls do not wait for a script that the program writes, nor in this process. */
+  /**
+   * Warns about scripts that changed without pausing the calls. That happens if the program writes the
+   * script, or if calls run in this process.
+   */
   #mixedScripts({ survey }: RunFiles): string[] {
     const { fn, isHere, cwd } = this.#map;
     const waitedFor = new Map(isHere ? [] : this.record.watched?.scripts);

@@ -1,5 +1,5 @@
-// Reads what a session needs to know once its run has been opened: attributes, warnings, the files to watch,
-// and what earlier sessions have left. Changes nothing.
+// Reads what a session needs once its run is open: attributes, warnings, the files to watch, and records of
+// earlier sessions.
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import {
   earlierAttributes,
@@ -22,7 +22,7 @@ export interface SessionSetup {
   readonly run: OwnedRun;
   readonly files: SessionFiles;
   readonly warnings: RunWarning[];
-  /** Warnings about the text of the code, which are shown while there are calls to make and not stored. */
+  /** Warnings about batch-script habits in the code. They are shown if calls remain, and are not stored. */
   readonly habits: readonly string[];
   readonly start: SessionStart;
   readonly attributes: Attributes;
@@ -31,7 +31,7 @@ export interface SessionSetup {
 }
 
 /**
- * @param session - `own`: the attributes that the map itself gives
+ * @param session - `own` holds the attributes that come from the map itself
  * @throws Hdf5Error for attributes that cannot be stored
  */
 export async function readSessionSetup(
@@ -43,7 +43,7 @@ export async function readSessionSetup(
   const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
   const { inputs_revision: _, ...kept } = earlier;
   const attributes = { ...kept, ...provenanceAttributes(run.storedRun.run, start), ...own };
-  // Now, so that nobody waits for a cluster only to learn that they cannot be written.
+  // Validate the attributes now, before the user has waited for a cluster.
   encodeFile(file({ attributes }));
   const errorFiles = await namesIn(paths.errors);
   const taken = await readTaken(paths);

@@ -1,5 +1,5 @@
-// What one call of a run has printed and how it ended, once or for as long as it runs: `acme log`.
-// Changes nothing, and executes nothing of the run.
+// Reads or follows the output and outcome of one call, for `acme log`. Does not modify the run or execute
+// its code.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   type CallState,
@@ -23,21 +23,21 @@ import { submissionIn } from "./submission.js";
 
 /** @internal */
 export interface CallLogOptions extends WhichRun {
-  /** Whether to go on until the call or its run has ended. */
+  /** Whether to keep reading until the call or its run has ended. */
   readonly follow?: boolean | undefined;
-  /** Gets what the call has printed, piece by piece. */
+  /** Receives the call's output in chunks. */
   readonly onOutput: (text: string) => void;
-  /** Told once, if a call is followed that has printed nothing yet. */
+  /** Called once if a followed call has not printed anything yet. */
   readonly onWaiting: () => void;
 }
 
-/** @internal How a call is when its log has been read. */
+/** @internal The state of a call after its log has been read. */
 export interface CallOutcome {
-  /** `pending`: its run is under way. `missing`: its run has ended without it. */
+  /** An unfinished call is `pending` while its run is in progress, and `missing` once the run has ended. */
   readonly state: "done" | "failed" | "pending" | "missing";
-  /** Of a call that failed, with its stack or traceback. */
+  /** The error of a failed call, with its stack or traceback. */
   readonly error?: string | undefined;
-  /** Of its last attempt, if it has ended. */
+  /** The host and number of the last attempt, if the call has finished. */
   readonly host?: string | undefined;
   readonly attempt?: number | undefined;
 }
@@ -53,16 +53,17 @@ export async function readCallLog(
   let shown = "";
   for (let looks = 1; ; looks++) {
     const startMs = performance.now();
-    // In this order, so that nothing is missed of a run or call that ends in between.
+    // Read the run's state, then the call's, then the log, so that no output is missed if either ends in
+    // between.
     const mayGoOn = await isUnderWay(storedRun);
     const state = await RunState.load(storedRun);
     const [call] = (await state.callsAt([positionOfCall(storedRun, id)])) as [CallState];
     const hasCallEnded = call.result !== undefined || hasFailedForGood(state, id);
     const isLast = !follow || !mayGoOn || hasCallEnded;
     const whole = await logReader(storedRun)(id);
-    // The rest of a character may still be on its way.
+    // Hold back a multi-byte character that is only partly written.
     const text = isLast ? whole : whole.replace(/\ufffd$/, "");
-    // Tidying a packed run drops the output of earlier revisions.
+    // The log may have shrunk, since tidying a packed run drops the output of earlier revisions.
     const added = text.startsWith(shown) ? text.slice(shown.length) : text;
     if (added !== "") onOutput(added);
     shown = text;
@@ -74,7 +75,10 @@ export async function readCallLog(
   }
 }
 
-/** Tells whether calls of a run may still be made. The batch system is asked seldom. */
+/**
+ * Returns a function that checks whether a run is still in progress. Queries to the batch system are
+ * rate-limited.
+ */
 function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
   const startMs = performance.now();
   let askAtMs = 0;
@@ -90,7 +94,10 @@ function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
   };
 }
 
-/** A resume makes a failed call again, but the next coordinator of a detached run does not. */
+/**
+ * Whether a call has failed and will not be retried. A resume retries earlier failures, but a new
+ * coordinator does not.
+ */
 function hasFailedForGood({ journal, storedRun }: RunState, id: number): boolean {
   const setback = journal.setbacks.get(id);
   if (setback?.state !== "failed") return false;
@@ -115,8 +122,9 @@ function outcomeOf(
 type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
 
 /**
- * The journal has no stacks. Only the first failures have a file of their own, and `failures.json` is
- * written when a session ends. Either may still tell of an earlier failure.
+ * Finds the stack of a failure, which the journal does not store. Tries the call's error file, which only
+ * the first failures have, then `failures.json`, which is written when a session ends. Either may describe
+ * an older failure.
  */
 function errorOf({ paths }: StoredRun, { i: id, error: text }: FailedEntry): string {
   const isSame = (error?: StoredError) => `${error?.name}: ${error?.message}` === text;

@@ -1,5 +1,4 @@
-// A run folder for those who look at it: what is done, what failed, and what is doubtful.
-// Changes nothing and computes nothing.
+// Summarizes a run folder without changing it: its progress, failures and warnings.
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -53,7 +52,7 @@ export interface RunDescription {
   readonly missing: number | null;
   /** Number of results that were kept from an earlier version of the code, as with `acceptNewCode`. */
   readonly ofEarlierCode: number;
-  /** Sum of the durations of the calls that have ended, in seconds; of each, its last attempt. */
+  /** Total duration in seconds of the last attempt of every finished call. */
   readonly totalSeconds: number;
   /** The call that took longest, with its `taskId` if that differs from its index; null if none. */
   readonly slowest: {
@@ -71,7 +70,7 @@ export interface RunDescription {
   readonly detached: DetachedStatus | null;
   /** Resource usage of the calls, and what to request next time; null if there is no advice. */
   readonly advice: string | null;
-  /** What makes its results doubtful, such as an input file that changed while calls ran; usually empty. */
+  /** Warnings about the results, such as an input file that changed while calls ran; usually empty. */
   readonly warnings: readonly string[];
   /** Total size of all result files in bytes, including the container. */
   readonly bytes: number;
@@ -93,9 +92,9 @@ export interface RunDescription {
   readonly failuresFile: string | null;
   /** Inputs by argument name: `inputs.subject[17]` belongs to call 17. Null if not recorded or too large. */
   readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
-  /** @internal Python has made the map, so `inputs` are shown in its syntax. */
+  /** @internal Set if the map was created in Python, so that `inputs` are shown in Python syntax. */
   readonly fromPython?: true;
-  /** Paths of result files, by index of the call; in a packed run, that of the container for each. */
+  /** Paths of the result files, in input order. In a packed run, every entry is the container's path. */
   readonly paths: readonly string[];
 }
 
@@ -118,7 +117,7 @@ export async function describeRun(
   return describeCalls(state, await state.calls());
 }
 
-/** The same for a caller that has the state and all its calls already. */
+/** Like {@link describeRun}, for a caller that has already loaded the state and its calls. */
 export async function describeCalls(
   state: RunState,
   all: readonly CallState[],
@@ -160,7 +159,7 @@ export async function describeCalls(
     ...timesOf(all, storedRun),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
-    // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
+    // Checking an owner on another machine needs write access, so this may fail in a read-only folder.
     computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })

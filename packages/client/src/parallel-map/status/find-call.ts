@@ -1,5 +1,4 @@
-// Finds a call of a run by its number, which after an update differs from its position among the inputs.
-// Reads no files.
+// Finds the position of a call from its number. The two can differ after an update.
 import { ArgumentError } from "@acme/protocol";
 import type { StoredRun } from "@acme/runs";
 

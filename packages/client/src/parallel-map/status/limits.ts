@@ -1,15 +1,18 @@
 // Limits for listing runs and following their logs.
 
-/** `acme log --follow` looks at its run this often, in at most this share of the time. */
+/**
+ * `acme log --follow` polls every `lookMs`, or less often if polling would take more than `lookShare` of
+ * the time.
+ */
 export const followLimits = Object.freeze({ lookMs: 250, lookShare: 0.2 });
 
-/** Of the list of a user's recent runs. */
+/** Limits for the list of a user's recent runs. */
 export const runListLimits = Object.freeze({
-  /** Runs that are remembered, and how many more there may be before the oldest are forgotten. */
+  /** The number of runs kept in the index, and how many more may accumulate before the oldest are removed. */
   remembered: 500,
   surplus: 50,
-  /** Runs that are listed unless another number is asked for. */
+  /** The default number of runs listed. */
   listed: 20,
-  /** Run folders that are read at the same time. */
+  /** The number of run folders read concurrently. */
   readAtOnce: 8,
 });

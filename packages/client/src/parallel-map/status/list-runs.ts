@@ -1,5 +1,5 @@
-// This user's recent runs with their state and progress, read from their folders.
-// Changes nothing, and opens no results.
+// Lists this user's recent runs with their state and progress. Reads their records, but not their result
+// files.
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import {
   countsUnder,
@@ -36,7 +36,7 @@ export interface ListedRun {
   readonly state: DetachedStatus["state"] | "interrupted";
   /** Why the run died, or why its state is unknown; else null. */
   readonly cause: string | null;
-  /** Whether its latest start was detached. */
+  /** Whether the run's latest session was detached. */
   readonly isDetached: boolean;
   /** Total number of calls; null if it is not known. */
   readonly calls: number | null;
@@ -100,7 +100,10 @@ async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
   }
 }
 
-/** Undefined if the run is no longer in its folder. @throws if that cannot be told */
+/**
+ * Loads an indexed run. Returns undefined if it is no longer in its folder, and throws if the folder is
+ * unreadable.
+ */
 export async function runOf({ folder, name, runId }: IndexedRun): Promise<StoredRun | undefined> {
   for (const isGuest of [true, false]) {
     const run = await readRunFile(runPaths(folder, { name, isGuest }).run);
@@ -109,9 +112,9 @@ export async function runOf({ folder, name, runId }: IndexedRun): Promise<Stored
   return undefined;
 }
 
-/** What `provenance.json` says of one start of a run. */
+/** The record of one session in `provenance.json`. */
 export interface SessionRecord {
-  /** Undefined while it runs, and if it was killed. */
+  /** Undefined if the session is still running or was killed. */
   readonly outcome?: string;
   readonly scheduler?: string;
   readonly found?: number;
@@ -123,7 +126,8 @@ export const sessionsOf = ({ paths }: StoredRun): Promise<SessionRecord[]> =>
 
 async function lookAt(storedRun: StoredRun) {
   const { paths, run } = storedRun;
-  // The owner first: one that has left has written how its session ended.
+  // Check the owner before reading the sessions, since an owner records its outcome before it releases the
+  // run.
   const isOwned = (await ownerOf(paths.records)) !== undefined;
   const sessions = await sessionsOf(storedRun);
   const session = sessions.at(-1);
@@ -132,7 +136,7 @@ async function lookAt(storedRun: StoredRun) {
   const submitted = submissionIn(paths);
   const facts = { cause: null, isDetached: submitted !== undefined, ...counts };
   if (submitted === undefined) return { state: attachedState(isOwned, session, counts), ...facts };
-  // A living coordinator saves the question to the batch system, as a recorded end does.
+  // A live coordinator means that the run is running, so the batch system need not be queried.
   if (isOwned && read(submitted, "-end") === undefined)
     return { state: "running", ...facts } as const;
   const ended = counts.done + counts.failed;
@@ -160,7 +164,10 @@ function attachedState(
   return done + failed === calls ? "failed" : "interrupted";
 }
 
-/** The counts that the last session left, which save reading a line for each call; undefined if they are partial. */
+/**
+ * Returns the counts recorded by the last session, which avoids reading the journal. Undefined if they are
+ * incomplete.
+ */
 function summaryOf(sessions: readonly SessionRecord[], calls: number | null): Counts | undefined {
   const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = sessions.at(-1) ?? {};
   const done = found + computed;
@@ -168,14 +175,14 @@ function summaryOf(sessions: readonly SessionRecord[], calls: number | null): Co
     const ended = done + failed;
     return ended === (calls ?? ended) ? { calls: ended, done, failed } : undefined;
   }
-  // A session does not count the failures of earlier ones, which stand until their calls have run again.
+  // A session's counts omit earlier sessions' failures, which remain until those calls are run again.
   const mayHaveFailed = (one: SessionRecord) =>
     one.outcome === undefined || Boolean(one.calls?.failed);
   if (outcome !== "cancelled" || sessions.slice(0, -1).some(mayHaveFailed)) return undefined;
   return { calls, done, failed };
 }
 
-/** From the journal alone: a look at each result file would take minutes for a large run on NFS. */
+/** Counts calls from the journal alone. Checking every result file would take minutes for a large run on NFS. */
 async function countsOf(storedRun: StoredRun): Promise<Counts> {
   const { journal, count } = await RunState.load(storedRun);
   const { revision = 0, count: calls } = storedRun.run;

@@ -1,5 +1,5 @@
-// Which process computes each of this user's recent runs just now, so that a cluster can be traced to
-// its run. Changes nothing, and asks no batch system.
+// Finds the process that currently owns each of this user's recent runs, so that a cluster can be traced to
+// its run.
 import { forEachFile, ownerOf } from "@acme/runs";
 import { runOf, sessionsOf } from "./list-runs.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
@@ -13,7 +13,7 @@ export interface LiveRun {
   readonly scheduler: string | null;
 }
 
-/** @internal Runs that cannot be read are left out. */
+/** @internal Lists the runs that have an owner, skipping unreadable runs. */
 export async function liveRuns(): Promise<LiveRun[]> {
   const runs: LiveRun[] = [];
   await forEachFile(await indexedRuns().catch(() => []), async (entry) => {

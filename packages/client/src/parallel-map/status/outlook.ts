@@ -1,5 +1,4 @@
-// What a detached run is waiting for, and what would help, from its jobs and records.
-// Pure: reads no file and asks no batch system.
+// Explains what a detached run is waiting for and what the user can do, based on its jobs and records.
 import { counted, formatClock } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
 
@@ -10,11 +9,11 @@ export interface RunWait {
    * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: one is about to start.
    */
   readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator";
-  /** The same in words, with what the batch system said. */
+  /** A description of the reason, including the batch system's message. */
   readonly text: string;
-  /** Since when, in ISO 8601 format; null if that is not known. */
+  /** When the wait began, in ISO 8601 format; null if unknown. */
   readonly since: string | null;
-  /** What would help. */
+  /** What the user can do about it. */
   readonly advice: string;
 }
 
@@ -22,11 +21,11 @@ export interface RunWait {
 export interface OutlookInput {
   readonly jobs: readonly RunJob[];
   readonly hasCoordinator: boolean;
-  /** Its coordinator has no worker. */
+  /** Whether the coordinator has no workers. */
   readonly isIdle?: boolean;
-  /** Of the process that submits its jobs at present. */
+  /** Why jobs cannot be submitted, as reported by the process that currently submits them. */
   readonly obstacle: SubmitObstacle | null | undefined;
-  /** When it last had a worker, as far as is known. */
+  /** When the run was last known to have a worker. */
   readonly workedMs: number | undefined;
   readonly nowMs: number;
 }
@@ -70,12 +69,13 @@ const impossibleAdvice =
   "the jobs cannot start under the present limits: wait if these were lowered only for a while, as " +
   `before a maintenance, or else ${otherRequest} a request that fits`;
 
-/** By the reasons that batch systems give; the first that matches counts. */
+/** Advice for each pending reason that batch systems report. The first match is used. */
 const queueAdvice: readonly (readonly [RegExp, string])[] = [
   [/held|hold/i, "release the jobs, as with scontrol release"],
   [/suspend/i, "nothing: the calls go on when the batch system resumes the jobs"],
   [
-    // These also count jobs that have ended. Limits with `Run` in their name count only those that run.
+    // These limits are budgets that include finished jobs. Limits with `Run` in their name count only
+    // running jobs.
     /\b(?:Assoc|QOS)Grp(?:(?!\w*Run)\w*Minutes|Wall)|QOSUsageThreshold/,
     "the budget of your account or quality of service is spent, or too small for the time that a job " +
       `asks for: ask your administrators for more, or ${otherRequest} another --account or a shorter ` +

@@ -1,5 +1,5 @@
-// Hands Python the results of runs, one request after the other. It keeps what it has read of the last run
-// for as long as that is unchanged, and refuses what would execute another user's code.
+// Serves the results of runs to Python, one request at a time. Caches the last run while it is unchanged,
+// and refuses reads that would execute another user's code.
 
 import { ArgumentError } from "@acme/protocol";
 import {
@@ -23,9 +23,9 @@ interface OpenedRun {
 
 interface WhichResults extends WhichRun {
   readonly folder: string;
-  /** Other users' pickles may be read. */
+  /** Whether other users' pickles may be read. */
   readonly trust?: boolean | undefined;
-  /** Results are read only while the run has the function and inputs that this stands for. */
+  /** A token from `version()`. If set, reading fails once the run's function or inputs have changed. */
   readonly version?: string | undefined;
 }
 
@@ -33,7 +33,11 @@ interface WhichResults extends WhichRun {
 export class PythonReader {
   #last: OpenedRun | undefined;
 
-  /** Stands for the function and inputs that the run has now. @throws NoRunError */
+  /**
+   * Returns a token that identifies the run's current function and inputs.
+   *
+   * @throws NoRunError
+   */
   async version({ folder, name }: WhichResults): Promise<string> {
     return versionOf(await findRun(folder, { name }));
   }
@@ -52,7 +56,7 @@ export class PythonReader {
       );
     }
     const { executes, recipe, pickle } = await values.at(position).catch(async (error: unknown) => {
-      // Its worker may have stored it since, before the journal says so.
+      // Drop the cache, since a worker may store the result before the journal changes.
       this.#last = undefined;
       throw error;
     });
@@ -90,7 +94,7 @@ export class PythonReader {
 const versionOf = ({ run }: StoredRun): string =>
   `${run.runId} ${run.code.at(-1)?.sha256} ${run.inputs.sha256}`;
 
-/** Changes when calls end, and when the run is updated or tidied. */
+/** Returns a cache key that changes when calls finish, and when the run is updated or tidied. */
 function stampOf({ paths }: StoredRun): string {
   const files = [paths.run, paths.journal, paths.container, paths.payload].map(statOf);
   return files.map((one) => `${one?.ino} ${one?.size} ${one?.mtimeMs}`).join();

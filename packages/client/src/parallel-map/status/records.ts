@@ -1,5 +1,6 @@
-// What the processes of a detached run leave for each other. Each file has one writer at a time. The run
-// folder has what anybody may see; the environment and the jobs are in a private folder below ACME_HOME.
+// The files through which the processes of a detached run communicate. Each file has one writer at a time.
+// Public records are in the run folder; the environment and the job records are in a private folder below
+// ACME_HOME.
 
 import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
@@ -12,18 +13,18 @@ import type { ComputeMapOptions } from "../options/compute-options.js";
 /** `detached.json` in the records of the run, written once by the submitter. */
 export interface Submission {
   readonly id: string;
-  /** Name of its clusters, and its private folder. */
+  /** The name prefix of the run's clusters, and its private folder. */
   readonly kept: KeptCluster;
-  /** Absolute paths; a copy of the run folder is not the run. */
+  /** The absolute paths of the run folder and its records, which distinguish the run from a copy. */
   readonly folder: string;
   readonly records: string;
   /** The function's name in file names. */
   readonly name: string;
-  /** Undefined: the workers are processes of the submitting machine. */
+  /** Undefined if the workers run on the submitting machine. */
   readonly batchSystem: string | undefined;
-  /** The coordinator runs in a batch job. */
+  /** Whether the coordinator runs in a batch job. */
   readonly inJob: boolean;
-  /** In any of them; version 0.2.0 has submitted jobs of its own for it. */
+  /** Whether any of the run's jobs may coordinate. Version 0.2.0 used dedicated coordinator jobs instead. */
   readonly inAnyJob?: boolean | undefined;
   readonly host: string;
 }
@@ -33,36 +34,36 @@ export interface Request extends Submission {
   readonly options: ComputeMapOptions;
   readonly coordinatorOptions: string | readonly string[] | undefined;
   readonly thenCommand: string | undefined;
-  /** The session that submitted it, and its command line. */
+  /** The number and command line of the session that submitted the run. */
   readonly session: number;
   readonly command: readonly string[];
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** URL of the module that registers the batch system. */
   readonly module: string | undefined;
-  /** For `partition: "auto"`, measured on the submitting machine. */
+  /** The memory per call, measured on the submitting machine for `partition: "auto"`. */
   readonly memoryEstimate?: number | undefined;
-  /** What each job has besides the memory of its worker. */
+  /** The memory that each job requests for a coordinator, in addition to its worker's. */
   readonly coordinatorBytes?: number | undefined;
-  /** How many were submitted at first. */
+  /** The number of jobs submitted initially. */
   readonly jobs?: number | undefined;
 }
 
-/** `detached-state.json`, of the coordinator that runs or ran last. */
+/** `detached-state.json`, written by the current or most recent coordinator. */
 export interface CoordinatorState {
   readonly host?: string;
   readonly pid?: number;
   readonly job?: string | undefined;
-  /** It has handed the run over while the worker of its job went on. */
+  /** True if the coordinator handed the run over while its job's worker kept running. */
   readonly hasWorker?: boolean | undefined;
-  /** Written by version 0.2.0 when its background process has replaced its coordinator jobs. */
+  /** Set by version 0.2.0 if the background process took over from the coordinator jobs. */
   readonly cannotSubmit?: string | undefined;
-  /** Calls that had ended when it started. */
+  /** The number of calls that had finished when this coordinator started. */
   readonly ended?: number | undefined;
-  /** Of its predecessors in a row, without a call that ended. */
+  /** The number of consecutive earlier coordinators that crashed without finishing a call. */
   readonly crashes?: number;
   readonly error?: string | undefined;
-  /** It has begun to end the run in this way. */
+  /** The run's outcome, set once the coordinator has begun to end the run. */
   readonly ending?: RunEnd | undefined;
 }
 
@@ -71,7 +72,7 @@ export interface RunProgress {
   readonly calls: number;
   readonly done: number;
   readonly failed: number;
-  /** By cluster. */
+  /** The job demand of each cluster, by cluster name. */
   readonly demands: Readonly<Record<string, JobDemand>>;
   /** When the run was last known to have a worker. */
   readonly workedMs?: number | undefined;
@@ -79,7 +80,7 @@ export interface RunProgress {
   readonly pace?: { readonly sinceMs: number; readonly ended: number } | undefined;
 }
 
-/** `detached-end.json`; the first one counts. */
+/** `detached-end.json`, the outcome of the run. It is never overwritten. */
 export interface RunEnd {
   readonly state: "done" | "failed" | "cancelled" | "died";
   readonly cause?: string | undefined;
@@ -91,7 +92,7 @@ interface Contents {
   readonly "-end": RunEnd;
   /** The marker of `acme cancel`. */
   readonly "-cancel": true;
-  /** Version 0.2.0 has started the `thenCommand`. */
+  /** Written by version 0.2.0 when it started the `thenCommand`. */
   readonly "-then": true;
 }
 
@@ -108,7 +109,7 @@ export function readJson<T>(path: string): T | undefined {
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-/** True only if the file system says so, and not if it fails to answer. */
+/** Whether a file is known not to exist. Returns false if the file system reports another error. */
 export function isMissing(path: string): boolean {
   try {
     return statNow(path) === undefined;
@@ -117,14 +118,17 @@ export function isMissing(path: string): boolean {
   }
 }
 
-/** @returns false if the file is there and is not to be replaced */
+/** Writes a JSON file atomically. Returns false if the file exists and `replace` is false. */
 export async function writeJson(path: string, value: unknown, replace = true): Promise<boolean> {
-  // Not before it is needed: the launcher of each job only reads.
+  // Import lazily to keep launchers small, since they only read.
   const { publishBytes } = await import("@acme/hdf5");
   return (await publishBytes(path, [Buffer.from(JSON.stringify(value))], { replace })).published;
 }
 
-/** Undefined also for a damaged record. Its content is unchecked: see `submissionIn`. */
+/**
+ * Reads a record, or returns undefined if it is missing or damaged. The content is not validated: see
+ * `submissionIn`.
+ */
 export function read<P extends keyof Contents>(place: Place, part: P): Contents[P] | undefined {
   try {
     return readJson<Contents[P]>(pathOf(place, part)) ?? undefined;
@@ -134,16 +138,16 @@ export function read<P extends keyof Contents>(place: Place, part: P): Contents[
   }
 }
 
-/** Only the state is ever replaced. @returns false if another process was first */
+/** Writes a record. Only `-state` is overwritten; for other records, returns false if the file already exists. */
 export const write = <P extends keyof Contents>(place: Place, part: P, value: Contents[P]) =>
   writeJson(pathOf(place, part), value, part === "-state");
 
 const reservePath = ({ records }: Place): string => join(records, "detached-reserve");
 
-/** Occupies space and a file, so that the end of a run can be recorded when its disk or quota is full. */
+/** Reserves disk space and an inode, so that the run's outcome can be recorded even if the disk or quota is full. */
 export async function reserveRoom(place: Place): Promise<void> {
   const { publishBytes } = await import("@acme/hdf5");
-  // A file system that compresses would store zeros in no space.
+  // Use random bytes, since zeros take no space on a compressing file system.
   await publishBytes(reservePath(place), [randomBytes(detachLimits.reserveBytes)], {
     replace: true,
   });
@@ -151,7 +155,7 @@ export async function reserveRoom(place: Place): Promise<void> {
 
 export const freeReserve = (place: Place): Promise<boolean> => cleanUp(reservePath(place));
 
-/** For a run that goes on after its detached part has ended. */
+/** Removes the records of a finished detached submission, so that the run can be continued. */
 export async function forgetDetached(place: Place): Promise<void> {
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
     await removeFile(pathOf(place, part));
@@ -163,13 +167,13 @@ export const requestPath = (folder: string): string => join(folder, "request.jso
 export const dashboardPath = ({ kept }: Submission): string => join(kept.folder, "dashboard.json");
 
 export const progressPath = ({ kept }: Submission): string => join(kept.folder, "progress.json");
-/** What keeps the background process from submitting. */
+/** The file in which the supervisor records why it cannot submit jobs. */
 export const obstaclePath = ({ kept }: Submission): string => join(kept.folder, "obstacle.json");
 
 export const progressOf = (run: Submission): RunProgress =>
   readJson(progressPath(run)) ?? { calls: 0, done: 0, failed: 0, demands: {} };
 
-/** The coordinator's program, which runs compiled also when this package runs from its sources. */
+/** Returns the path of the coordinator program. This is the compiled bundle, even if the package runs from source. */
 export function coordinatorProgram(): string {
   const manifest = createRequire(import.meta.url).resolve("@acme/client/package.json");
   return join(dirname(manifest), "dist/bundle/coordinator-main.js");

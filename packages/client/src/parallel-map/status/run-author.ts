@@ -1,5 +1,5 @@
-// Which user a run belongs to, and the question before another user's code is executed.
-// Which process is working on a run is the job of `run-owner.ts`.
+// Determines which user a run belongs to, and asks for confirmation before another user's code is executed.
+// For the process that owns a run, see `run-owner.ts`.
 
 import { execFileSync } from "node:child_process";
 import { codePath, recordLimits, type StoredRun } from "@acme/runs";
@@ -10,8 +10,8 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { messageLimits } from "../report/limits.js";
 
 /**
- * The name of the first other user who owns one of these files. The file system is asked, because a
- * record could claim anything.
+ * Returns the name of the first other user who owns one of these files. Uses file ownership, since records
+ * can be forged.
  */
 export function otherOwnerOf(files: readonly string[]): string | undefined {
   const own = process.getuid?.();
@@ -27,16 +27,23 @@ export function otherOwnerOf(files: readonly string[]): string | undefined {
   }
 }
 
-/** The other user who has written what a resume would execute: function, inputs or options. */
+/** Returns the other user, if any, who owns the files that a resume would execute: function, inputs or options. */
 export function otherAuthorOf({ run, paths }: StoredRun): string | undefined {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
   return otherOwnerOf([paths.run, codePath(paths, stored), paths.inputs, paths.provenance]);
 }
 
-/** Runs that the user was told of, with their owners: one command may open a run twice. */
+/**
+ * The owner and path of each run that has been confirmed, so that a command which opens a run twice asks
+ * only once.
+ */
 const accepted = new Set<string>();
 
-/** Names the owner of another user's run, and asks on a terminal. @throws OtherUsersRunError */
+/**
+ * Warns if the run belongs to another user, and asks for confirmation if there is a terminal.
+ *
+ * @throws OtherUsersRunError
+ */
 export async function confirmOthersCode(
   storedRun: StoredRun,
   isInteractive: boolean,

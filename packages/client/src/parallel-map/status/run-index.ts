@@ -1,5 +1,5 @@
-// Where this user's recent runs are: a small file for each below ACME_HOME, since several machines
-// write there, and appending to one file is not safe on NFS. The state of a run is only in its folder.
+// The index of this user's recent runs, which stores their locations but not their state. Each run has its
+// own file below ACME_HOME, since appending to one file from several machines is not safe on NFS.
 
 import { createHash } from "node:crypto";
 import { mkdir, readFile, realpath } from "node:fs/promises";
@@ -11,7 +11,7 @@ import { namesIn, removeFile, statCached } from "@acme/runtime/files";
 import { runListLimits } from "./limits.js";
 
 export interface IndexedRun {
-  /** Tells the run from a later one in the same folder. */
+  /** Distinguishes the run from a later run in the same folder. */
   readonly runId: string;
   readonly folder: string;
   readonly function: string;
@@ -22,7 +22,7 @@ export interface IndexedRun {
 
 const indexFolder = (): string => resolve(clustersFolder(), "..", "runs");
 
-/** Never rejects: a map does not need the list, and may have a home folder that is full or read-only. */
+/** Adds a run to the index. Never rejects, since a map must work even if the home folder is full or read-only. */
 export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">): Promise<void> {
   const { runId, name } = run;
   const started = new Date().toISOString();
@@ -35,7 +35,7 @@ export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">)
       name,
       started,
     };
-    // Named after the place, so that a run replaces the one that was there before, and itself.
+    // Name the file after the run's location, so that it replaces any earlier entry for that location.
     const place = JSON.stringify([await realpath(paths.folder), name]);
     const file = `${createHash("sha256").update(place).digest("hex").slice(0, 24)}.json`;
     await mkdir(index, { recursive: true, mode: 0o700 });
@@ -43,11 +43,11 @@ export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">)
     await publishBytes(join(index, file), [bytes], { replace: true, syncsFile: false });
     await dropOldest(index);
   } catch {
-    // The run is missing from the list, and nothing else is lost.
+    // The only consequence is that the run is not listed.
   }
 }
 
-/** Many at a time, so that few maps have to look at every file. */
+/** Removes the oldest entries in bulk, so that most maps do not have to stat every file. */
 async function dropOldest(index: string): Promise<void> {
   const names = await namesIn(index);
   if (names.length <= runListLimits.remembered + runListLimits.surplus) return;
@@ -61,7 +61,7 @@ async function dropOldest(index: string): Promise<void> {
   await forEachFile(old, ({ path }) => removeFile(path));
 }
 
-/** Newest first. Damaged entries are left out. @throws errors of the file system */
+/** Returns the indexed runs, newest first, skipping damaged entries. File system errors are thrown. */
 export async function indexedRuns(): Promise<IndexedRun[]> {
   const index = indexFolder();
   const names = await namesIn(index);

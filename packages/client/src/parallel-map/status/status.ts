@@ -1,5 +1,4 @@
-// How a detached run is, from its records and the queue.
-// Changes nothing.
+// Determines the status of a detached run from its records and the batch system.
 import { readFile } from "node:fs/promises";
 import { isOwned } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
@@ -38,7 +37,10 @@ export interface DetachedStatus {
   readonly coordinator?: string | undefined;
   /** State of each worker job, with its pending reason. */
   readonly jobs?: readonly string[] | undefined;
-  /** Estimated seconds remaining; undefined until a call has finished, and if the queue has a say in it. */
+  /**
+   * Estimated seconds remaining; undefined until a call has finished, or if the run will have to wait in
+   * the queue.
+   */
   readonly secondsLeft?: number | undefined;
   /** Dashboard link, and the machine on which it works. */
   readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
@@ -49,7 +51,11 @@ export interface DetachedStatus {
 export const hasEnded = ({ state }: DetachedStatus): boolean =>
   state !== "waiting" && state !== "running" && state !== "unknown";
 
-/** Undefined without a batch system. @throws NoClusterError if this program lacks it */
+/**
+ * Returns a handle to the run's jobs, or undefined if it uses no batch system.
+ *
+ * @throws NoClusterError if that batch system is not registered in this process
+ */
 export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
   if (batchSystem === undefined) return undefined;
   const jobs = providerNamed(batchSystem)?.detaching?.jobsOf(kept);
@@ -57,7 +63,7 @@ export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
   throw new NoClusterError(`this run has jobs of ${batchSystem}: import @acme/acme to reach them`);
 }
 
-/** @param counts - calls that have ended, and that have not */
+/** @param counts - the numbers of finished and unfinished calls */
 export async function statusOf(
   run: FoundSubmission,
   counts = { ended: 0, missing: 0 },
@@ -65,7 +71,7 @@ export async function statusOf(
   const log = logOf(run);
   try {
     const found = read(run, "-end") ?? (await lookAt(run, counts));
-    // It may have ended in good order while the queue was asked.
+    // Read the outcome again, since the run may have ended normally during the query.
     return { ...(read(run, "-end") ?? found), log };
   } catch (error) {
     return { state: "unknown", cause: (error as Error).message, log };
@@ -105,7 +111,7 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
   // The queue shows a job as running for minutes after its node was lost.
   const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.silentMs;
   const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
-  // Version 0.2.0 has not recorded which of its jobs coordinates.
+  // Version 0.2.0 did not record which job coordinates.
   const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
   const progress = progressOf(run);
   const obstacle = obstacleOf(run, hasCoordinator ? progress : undefined);
@@ -143,7 +149,10 @@ async function hasSupervisor({ kept, keptElsewhere }: FoundSubmission): Promise<
   return isOwned(keptElsewhere, { mayWrite: false }).catch(() => false);
 }
 
-/** The background process submits where the coordinator cannot, so its word counts first. */
+/**
+ * Returns why jobs cannot be submitted. The supervisor's reason takes precedence, since it submits when the
+ * coordinator cannot.
+ */
 function obstacleOf(
   run: Submission,
   progress: RunProgress | undefined,
@@ -175,7 +184,10 @@ function jobText(
   return `job ${job.name} on ${state.host}${help}`;
 }
 
-/** Undefined if the jobs that are running end sooner: nobody knows how long the next ones will wait. */
+/**
+ * Estimates the time left. Returns undefined if the running jobs end before then, since queue times are
+ * unpredictable.
+ */
 function secondsLeftOf(
   { pace }: RunProgress,
   { ended, missing }: Counts,
@@ -189,7 +201,11 @@ function secondsLeftOf(
     : Math.round(leftMs / 1_000);
 }
 
-/** @param jobs - those that could coordinate and that the queue still knows; undefined: it had a process */
+/**
+ * Explains why a run died.
+ *
+ * @param jobs - the listed jobs that could coordinate, or undefined if a background process coordinated
+ */
 async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
   const last = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
   const process = `its background process on ${run.host} is gone`;

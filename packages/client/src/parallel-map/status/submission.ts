@@ -10,15 +10,15 @@ import { otherOwnerOf } from "./run-author.js";
 
 /** A submission whose paths are safe to write to and to delete. */
 export interface FoundSubmission extends Submission {
-  /** Who submitted it, if that was another user. */
+  /** The name of the submitter, if that was another user. */
   readonly otherOwner?: string | undefined;
-  /** The private folder that the record names, if it is not in this ACME_HOME. Only to be read. */
+  /** The private folder named in the record, if it is outside this ACME_HOME. It must not be written to. */
   readonly keptElsewhere?: string | undefined;
   /** Where its folder was when it was submitted, if it was moved before the run ended. */
   readonly movedFrom?: string | undefined;
 }
 
-/** Holds the private folder of each detached run of this user. */
+/** Returns the parent of the private folders of this user's detached runs. */
 export const privateFolders = (): string => resolve(clustersFolder(), "..", "detached");
 
 /** The name and private folder of the run with this UUID. */
@@ -30,23 +30,28 @@ export function keptOf(id: string): KeptCluster {
 const isUuid = (id: unknown): boolean =>
   typeof id === "string" && /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id);
 
-/** Undefined if the run was not detached, or is a copy of one that had not ended. */
+/**
+ * Returns the folder's detached run. Undefined if the run was not detached, or the folder is a copy of an
+ * unfinished run.
+ */
 export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   const { folder, records, name } = paths;
   const told = read(paths, "");
   if (told === undefined || !isUuid(told.id)) return undefined;
   const kept = keptOf(told.id);
   const request = readJson<Request>(requestPath(kept.folder));
-  // The private record decides, or a folder could claim the jobs and files of another run of this user.
+  // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
+  // runs.
   const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? told;
   const isHere = isSamePlace(place, records);
   const run = { id, kept, folder, records, name, batchSystem, inJob, inAnyJob, host };
   if (!isHere && request !== undefined) {
-    // A copy leaves the original where it was.
+    // If the original still exists, this folder is a copy. Otherwise the run was moved.
     return read(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };
   }
   if (!isHere && read(paths, "-end") === undefined) return undefined;
-  // Some file systems show even a user's own files as those of another.
+  // A private record proves that the run is this user's, even on file systems that report the wrong file
+  // owner.
   if (request !== undefined) return run;
   const named: unknown = told.kept?.folder;
   const keptElsewhere = typeof named === "string" && named !== kept.folder ? named : undefined;

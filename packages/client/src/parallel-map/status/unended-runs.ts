@@ -1,5 +1,4 @@
-// The detached runs of this user that have not ended, known by their private folders below ACME_HOME.
-// Asks no batch system, and reads no run folder.
+// Lists this user's detached runs that have not ended, using only their private folders below ACME_HOME.
 
 import { join } from "node:path";
 import { entriesIn } from "@acme/runtime/files";
@@ -8,13 +7,13 @@ import { privateFolders } from "./submission.js";
 
 /** @internal A detached run that has not ended. */
 export interface UnendedRun {
-  /** The names of all its clusters begin with this. */
+  /** The name prefix of the run's clusters. */
   readonly cluster: string;
   /** Path of the run folder; null if the record of the run cannot be read. */
   readonly folder: string | null;
 }
 
-/** @internal @throws errors of the file system, since a run that is overlooked may lose its jobs */
+/** @internal File system errors are thrown, not ignored, since the jobs of an overlooked run might be cancelled. */
 export function unendedRuns(): UnendedRun[] {
   return privateNames().flatMap((cluster): UnendedRun[] => {
     try {

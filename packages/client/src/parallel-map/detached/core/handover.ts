@@ -1,22 +1,35 @@
-// When a job may take a detached run over, and when its coordinator leaves it or gives it up.
-// Pure: no files, no clock.
+// Decides when a job may take over a detached run, and when a coordinator hands the run over or abandons
+// it.
+//
+// Invariants:
+// - An owner is replaced before its heartbeat expires only if its job has stopped or stays suspended.
+// - A job list that lacks the caller's own job is not evidence that another job has stopped.
+// - An idle coordinator does not leave while it is finishing the run.
+// - A run is not abandoned while one of its clusters has a live job.
+//
+// Example: the coordinator in job A stops sending heartbeats, and job B lists the jobs. If A has ended or
+// was requeued, B takes over at once. If A is suspended, B takes over after 15 s of silence. If A is
+// running, B waits.
 import type { JobDemand, RunJob } from "../../../kept-cluster.js";
 import { detachLimits } from "../../core/detach-limits.js";
 import { isAlive } from "../../core/run-jobs.js";
 
 /**
- * Whether the batch system confirms that the job of a silent owner has no processes any more. One that is
- * suspended or completing may still write; one that is pending again was requeued.
+ * Whether the batch system confirms that the job of a silent owner has no processes left. A suspended or
+ * completing job may still write. A job that is pending again was requeued, so it has stopped.
  */
 export function hasStopped(job: string, ownJob: string, jobs: readonly RunJob[]): boolean {
   const find = (name: string) => jobs.find((one) => one.name === name);
-  // An answer without the job that asks says nothing about others.
+  // A list that lacks the caller's own job is incomplete and cannot be trusted.
   if (find(ownJob) === undefined) return false;
   const state = find(job)?.state ?? "ended";
   return job === ownJob || state === "ended" || state === "pending";
 }
 
-/** Other jobs are billed while they wait for a suspended coordinator, so they do not wait for its full timeout. */
+/**
+ * Whether a suspended owner has been silent long enough to be replaced. This is sooner than the heartbeat
+ * timeout, since the other jobs are billed while they wait.
+ */
 export const staysSuspended = (job: string, jobs: readonly RunJob[], silentMs: number): boolean =>
   silentMs >= detachLimits.suspendedMs &&
   jobs.some(({ name, state }) => name === job && state === "held");
@@ -31,22 +44,25 @@ export const hasSuccessor = (ownJob: string, jobs: readonly RunJob[], nowMs: num
       endMs - nowMs >= detachLimits.successorMs,
   );
 
-/** What a coordinator knows whose own job computes nothing. */
+/** The situation of a coordinator whose job has no running worker. */
 export interface IdleCoordinator {
   readonly job: string;
-  /** False for the job of `coordinatorOptions`; true if its worker has ended. */
+  /** True if the job had a worker, which has exited. False for a dedicated job from `coordinatorOptions`. */
   readonly hadWorker: boolean;
-  /** Since its worker ended, or since it last saw a worker of another job. */
+  /** The time since the job's worker exited or, in a dedicated job, since any worker was last seen. */
   readonly idleMs: number;
-  /** Every call has ended. */
+  /** Whether all calls have finished or the run is being stopped. */
   readonly isFinishing: boolean;
-  /** A full quota keeps the run from queueing a job, and it has no background process to do so later. */
+  /** True if a full quota prevents submitting a job, and there is no supervisor to submit one later. */
   readonly isLastSubmitter?: boolean;
   /** Undefined if the queue does not answer. */
   readonly jobs: readonly RunJob[] | undefined;
 }
 
-/** It does not hold a job that others may be waiting for, but first gives its clusters time to queue one. */
+/**
+ * Whether an idle coordinator should exit to free its allocation. Its clusters first get time to queue
+ * another job.
+ */
 export function shouldLeave({
   job,
   hadWorker,
@@ -62,7 +78,7 @@ export function shouldLeave({
   return hadWorker && others.some(({ state }) => state !== "running" || !isLastSubmitter);
 }
 
-/** @returns the cause of death, if some cluster submits no more jobs and none has a job left */
+/** Returns the reason to abandon the run if a cluster has stopped submitting jobs and no cluster has a job left. */
 export function causeOfGivingUp(demands: readonly JobDemand[]): string | undefined {
   if (demands.some(({ live, obstacle }) => live > 0 || obstacle?.kind === "failing"))
     return undefined;

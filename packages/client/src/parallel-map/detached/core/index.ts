@@ -1,5 +1,5 @@
-// The decisions of a detached run's processes, for the simulated queue that tests them together with those
-// of its clusters. Pure: no files, no commands, no clock.
+// Exports the cores of a detached run's processes, so that a simulated queue can test them together with
+// the cluster cores.
 export {
   causeOfGivingUp,
   hasStopped,

@@ -1,18 +1,32 @@
-// The decisions of the process that each job of a detached run begins with. It keeps the job's worker running,
-// and starts a coordinator beside it whenever the run seems to have none. Pure: no files, no clock.
+// The core of the launcher, which is the first process in each job of a detached run. The launcher watches
+// the job's worker, and starts a coordinator beside it whenever the run appears to have none.
+//
+// Invariants:
+// - A launcher runs at most one coordinator at a time. That coordinator must still claim the run, and may
+//   fail to.
+// - No coordinator is started once the job is ending.
+// - The launcher exits only after both its worker and its coordinator have exited.
+//
+// Example: with `patienceMs` of 6 s, the owner's heartbeat last changes at 10 s. At 16 s the launcher
+// starts a coordinator with the cause `silent`. The owner's job is still running, so that coordinator exits
+// with `not-owner`. When the owner later releases the run, the launcher starts another at once, with the
+// cause `released`.
 import { detachLimits } from "../../core/detach-limits.js";
 
-/** How a process ended that was started to coordinate. */
+/** How a coordinator process exited. */
 export type CoordinatorExit = "left" | "not-owner" | "crashed";
 
 export type LauncherEvent =
-  /** `beat` changes while the owner of the run lives; null: the run has been released. */
+  /**
+   * The heartbeat was read. `beat` keeps changing while the owner is alive, and is null if the run has been
+   * released.
+   */
   | { readonly type: "looked"; readonly beat: string | null }
   /** The run has ended, or this node cannot see its folder. */
   | { readonly type: "run-gone" }
   /** The job is about to end. */
   | { readonly type: "signal" }
-  /** The job is near its time limit. Its running calls go on, and it coordinates only if no other job does. */
+  /** The job is near its time limit. Its calls continue, but it starts a coordinator only if no other job does. */
   | { readonly type: "warned" }
   | { readonly type: "worker-ended" }
   | { readonly type: "coordinator-ended"; readonly how: CoordinatorExit };
@@ -23,16 +37,16 @@ export type StartCause = "released" | "silent" | "crashed";
 export class LauncherOutbox {
   startCoordinator: StartCause | null = null;
   stopWorker = false;
-  /** The coordinator is to know that its job computes no more. */
+  /** If true, notify the coordinator that the job's worker has exited. */
   tellWorkerEnded = false;
-  /** The next coordinator need not wait for the silence of this one. */
+  /** If true, release the run, so that the next coordinator need not wait for a heartbeat timeout. */
   releaseRun = false;
   exit = false;
 }
 
 export class LauncherState {
   readonly hasWorker: boolean;
-  /** How long the owner must be silent before the queue is asked, and between two questions. */
+  /** How long the owner must be silent before a takeover is attempted, and the interval between attempts. */
   readonly patienceMs: number;
   isWorkerRunning: boolean;
   isCoordinatorRunning = false;
@@ -40,7 +54,7 @@ export class LauncherState {
   isWarned = false;
   beat: string | null | undefined = undefined;
   startAtMs = Number.POSITIVE_INFINITY;
-  /** Of its coordinators, in a row. */
+  /** The number of consecutive coordinator crashes in this job. */
   crashes = 0;
 
   /** @param spreadMs - differs between jobs, so that they do not all ask the queue at once */
@@ -75,14 +89,14 @@ function handle(
 ): void {
   switch (event.type) {
     case "looked":
-      // After a crash, the last heartbeat is that of its own coordinator.
+      // Ignore the heartbeat after a crash, since it came from this job's own coordinator.
       if (event.beat !== state.beat && state.crashes === 0) {
         state.startAtMs = event.beat === null && !state.isWarned ? nowMs : nowMs + state.patienceMs;
       }
       state.beat = event.beat;
       return;
     case "run-gone":
-      // A coordinator notices by itself, and has a run to end.
+      // A running coordinator detects this itself, and must be allowed to end the run.
       if (state.isCoordinatorRunning) return;
       out.stopWorker = state.isWorkerRunning && !state.isEnding;
       state.isEnding = true;
@@ -115,7 +129,7 @@ function coordinatorEnded(
   if (!state.hasWorker && (how === "left" || state.crashes > detachLimits.crashes)) {
     state.isEnding = true;
   }
-  // After a crash this job goes on coordinating, so that its running calls are waited for.
+  // After a crash this job keeps the run, so that the new coordinator waits for the calls running here.
   out.releaseRun = how === "left" || (how === "crashed" && state.isEnding);
   const restartMs = Math.min(detachLimits.lookMs * 2 ** (state.crashes - 1), detachLimits.queueMs);
   state.startAtMs = nowMs + (how === "crashed" ? restartMs : state.patienceMs);

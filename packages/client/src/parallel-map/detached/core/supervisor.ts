@@ -1,24 +1,40 @@
-// The decisions of the background process of a run whose jobs coordinate. It submits the jobs that no coordinator
-// can, and ends a run that has no job left to do so. Pure: no files, no clock.
+// The core of the supervisor, the background process on the submitting machine, for runs that are
+// coordinated from their jobs. It submits jobs when no coordinator can, and ends a run that has no job left
+// to end it.
+//
+// Invariants:
+// - At most one queue query or submission is in progress.
+// - The queue is not queried while a coordinator sends heartbeats and can submit its own jobs.
+// - Jobs are submitted only if none is running or the coordinator cannot submit, and never once the run is
+//   due to end.
+// - The supervisor abandons a run only if none of its jobs is alive.
+//
+// Example: a run needs 2 jobs, and both reach their time limit. After 5 s without a heartbeat, the
+// supervisor lists the jobs, finds none alive, and submits 2. If the batch system rejects them, it retries
+// after 5 s, 10 s, 20 s and so on. After 14 rejections it ends the run as `died`, unless the rejection
+// names a site limit that may be lifted.
 import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js";
 import { detachLimits } from "../../core/detach-limits.js";
 import { causeOfDeath, isAlive } from "../../core/run-jobs.js";
 import type { RunEnd } from "../../status/records.js";
 import { givenUpText } from "./handover.js";
 
-/** What the files of the run say. */
+/** The state of the run as read from its files. */
 export interface SupervisorView {
-  /** Changes while the owner of the run lives; null: the run has been released. */
+  /** The owner's heartbeat, which keeps changing while the owner is alive. Null if the run has been released. */
   readonly beat: string | null;
-  /** The end that the run is due for: it was cancelled or moved, or its coordinator had begun to end it. */
+  /** The outcome to record if the run was cancelled or moved, or if its coordinator had begun to end it. */
   readonly due: RunEnd | undefined;
-  /** As the last coordinator has left them, by cluster; the run's first cluster comes first. */
+  /**
+   * The jobs that each cluster needs, as recorded by the last coordinator. The run's first cluster is
+   * listed first.
+   */
   readonly demands: Readonly<Record<string, JobDemand>>;
 }
 
 export type SupervisorEvent =
   | ({ readonly type: "looked" } & SupervisorView)
-  /** Undefined: the queue does not answer. */
+  /** The answer to a queue query. `jobs` is undefined if the query failed. */
   | { readonly type: "listed"; readonly jobs: readonly RunJob[] | undefined }
   | {
       readonly type: "replenished";
@@ -29,26 +45,29 @@ export type SupervisorEvent =
 export class SupervisorOutbox {
   list = false;
   replenish: { readonly cluster: string; readonly jobs: number } | null = null;
-  /** What keeps it from submitting, for those who ask; undefined: nothing new. */
+  /**
+   * Why jobs cannot be submitted, for status reports. Null clears the stored reason; undefined leaves it
+   * unchanged.
+   */
   obstacle: SubmitObstacle | null | undefined = undefined;
   end: RunEnd | null = null;
 }
 
-/** What became of the last attempts to submit jobs of one cluster. */
+/** The most recent failed submissions of one cluster. */
 interface Attempts {
   readonly obstacle: SubmitObstacle;
-  /** With the same kind of obstacle, in a row. */
+  /** The number of consecutive failures with the same kind of obstacle. */
   readonly count: number;
   readonly atMs: number;
 }
 
 export class SupervisorState {
   sight: SupervisorView = { beat: null, due: undefined, demands: {} };
-  /** When something last happened. The longer ago, the more seldom the queue is asked. */
+  /** The time of the last change. The queue is queried less often as this gets older. */
   changedMs: number;
   beatMs = Number.NEGATIVE_INFINITY;
   askedMs = Number.NEGATIVE_INFINITY;
-  /** A question to the queue or a submission is under way. */
+  /** Whether a queue query or a submission is in progress. */
   isBusy = false;
   /** How many jobs of the run were alive at the last answer of the queue. */
   aliveJobs = 0;
@@ -92,7 +111,7 @@ function looked(
   state.beatMs = sight.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
   if (needsHelp(sight)) return;
   state.changedMs = nowMs;
-  // A coordinator is submitting, and may have made progress.
+  // Forget earlier failures: a coordinator is now submitting jobs, and the run may have made progress.
   if (state.attempts.size > 0) out.obstacle = null;
   state.attempts.clear();
 }
@@ -123,7 +142,7 @@ function listed(
   const mayHaveRoom = alive.length < state.aliveJobs;
   state.aliveJobs = alive.length;
   if (due !== undefined) {
-    // A coordinator that lives ends the run itself, with all results in the container.
+    // Leave this to a live coordinator, which also writes all results to the container.
     if (
       nowMs - state.beatMs >= detachLimits.overdueMs &&
       !(isAnyRunning && due.state !== "cancelled")
@@ -137,7 +156,7 @@ function listed(
     const isOurs = !isAnyRunning || cannotSubmit(demand);
     return isOurs && live < demand.wanted ? { cluster, jobs: demand.wanted } : [];
   });
-  // All calls have ended, and the container is left to write.
+  // If all calls have finished, one job is still needed to write the container.
   const [first] = Object.keys(demands);
   if (alive.length + lacking.length === 0 && first !== undefined)
     lacking.push({ cluster: first, jobs: 1 });
@@ -153,7 +172,7 @@ function listed(
     const { obstacle, count, atMs } = attempts;
     if (obstacle.kind !== "quota" || alive.length === 0)
       return nowMs >= (obstacle.retryAtMs ?? Number.POSITIVE_INFINITY);
-    // The run goes on with the jobs that it has, so there is no hurry unless one of them has ended.
+    // The run continues with its current jobs, so retry slowly unless a job has ended and freed some quota.
     const pauseMs = Math.min(detachLimits.queueMs * 2 ** (count - 1), detachLimits.fullQuotaMs);
     return mayHaveRoom || nowMs >= atMs + pauseMs;
   };
@@ -161,7 +180,7 @@ function listed(
   state.isBusy = out.replenish !== null;
 }
 
-/** A refusal because of a limit or permission, which may be restored after days, as when a maintenance is over. */
+/** Matches rejections due to a limit or permission. These may be lifted days later, for example after maintenance. */
 const namesLimit =
   /time limit|QOS|invalid account|partition not available|configuration is not available/i;
 
