@@ -170,7 +170,7 @@ class AnyMap {
   }
 }
 
-test("every call has one last word, whatever happens", () => {
+test("every call gets exactly one outcome under random events", () => {
   const ends = new Map<string | null, number>();
   for (let seed = 1; seed <= 75; seed++) {
     const map = new AnyMap(seed);

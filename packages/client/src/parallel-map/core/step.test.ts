@@ -67,7 +67,7 @@ const ended = (taskId: number, ...ends: CallEnd[]): MapEvent => ({
   ends,
 });
 
-test("pulls, sends, tells, and ends when the source has", () => {
+test("reads inputs, sends tasks, reports outcomes, and ends after the last call", () => {
   const { at } = mapOf();
   expect(at(0).pull).toBe(mapCoreLimits.inFlight);
   const sent = at(1, arrived([0, 1]), { type: "source-ended" });
@@ -89,7 +89,7 @@ test("a map without calls is complete at once", () => {
   expect(at(0, { type: "source-ended" }).end).toBe("complete");
 });
 
-test("never has more on its way than maxInFlight, results that nobody took included", () => {
+test("stays within maxInFlight, counting unconsumed results", () => {
   const { state, at } = mapOf({ maxInFlight: 4 });
   expect(at(0).pull).toBe(4);
   const { send } = at(0, arrived(range(0, 4)));
@@ -99,7 +99,7 @@ test("never has more on its way than maxInFlight, results that nobody took inclu
   expect(at(100, { type: "taken", count: 2 }).pull).toBe(2);
 });
 
-test("never has more tasks than parallelism, tried again or new, and puts small calls together", () => {
+test("stays within parallelism, counting retries, and still batches short calls", () => {
   const { at } = mapOf({ parallelism: 2, retries: { ...noRetries, max: 1, backoffMs: 0 } });
   at(0, { type: "slots", count: 50 });
   let tasks = at(0, arrived(range(0, 2_000)), { type: "source-ended" }).send;
@@ -118,7 +118,7 @@ test("never has more tasks than parallelism, tried again or new, and puts small 
   expect(sent).toBeLessThan(60);
 });
 
-test("a call that fails is tried again after a while that grows", () => {
+test("retries a failed call with a growing delay", () => {
   const { at } = mapOf({ retries: { ...noRetries, max: 2 } });
   at(0);
   at(0, arrived([0]), { type: "source-ended" });
@@ -134,7 +134,7 @@ test("a call that fails is tried again after a while that grows", () => {
   expect(last.end).toBe("complete");
 });
 
-test("what a new scheduler does not know is sent again and is no attempt, but not for ever", () => {
+test("resends a forgotten task without counting an attempt, up to a limit", () => {
   const { at } = mapOf();
   at(0);
   at(0, arrived([0]), { type: "source-ended" });
@@ -149,7 +149,7 @@ test("what a new scheduler does not know is sent again and is no attempt, but no
   expect(end).toBe("complete");
 });
 
-test("what would fail in the same way is not tried again", () => {
+test("does not retry a call whose result has the wrong shape", () => {
   const { at } = mapOf({ retries: { ...noRetries, max: 5 } });
   at(0);
   at(0, arrived([0]), { type: "source-ended" });
@@ -157,7 +157,7 @@ test("what would fail in the same way is not tried again", () => {
   expect(outcomes).toMatchObject([{ status: "failed", attempts: 1 }]);
 });
 
-test("after death for want of memory it gets more, but never more than there is", () => {
+test("raises the memory request after an out-of-memory death, up to the largest worker", () => {
   const { at } = mapOf({ retries: { ...noRetries, max: 3, backoffMs: 0 }, memoryBytes: 100 });
   at(0);
   expect(at(0, arrived([0])).send[0]?.memoryBytes).toBeNull();
@@ -202,7 +202,7 @@ test("fail-fast cancels all others with the first failure", () => {
   expect(state.waiting.length).toBe(0);
 });
 
-test("cancel ends it, and what comes later is not told", () => {
+test("cancelling ends the map, and later results are ignored", () => {
   const { at } = mapOf();
   at(0);
   at(0, arrived([0, 1]));
@@ -210,7 +210,7 @@ test("cancel ends it, and what comes later is not told", () => {
   expect(at(2, ended(1, ok(0)))).toMatchObject({ outcomes: [], end: null });
 });
 
-test("known results are told without a task", () => {
+test("reports existing results without sending a task", () => {
   const { at } = mapOf();
   at(0);
   const { outcomes, end } = at(
@@ -234,14 +234,14 @@ function afterPilot(calls: number, durationMs: number, slots = 2) {
   return { ...map, out: map.at(20, ...ends) };
 }
 
-test("small calls go several in a task, and no more tasks than slots can take", () => {
+test("batches short calls and limits the number of tasks in flight", () => {
   const { state, out } = afterPilot(5_000, 0.5);
   expect(new Set(out.send.map(({ indexes }) => indexes.length))).toEqual(new Set([200]));
   expect(out.send).toHaveLength(mapCoreLimits.tasksAtLeast);
   expect(state.waiting.length).toBe(5_000 - mapCoreLimits.pilotCalls - 200 * out.send.length);
 });
 
-test("the first call of each slot, which is slow, does not speak for all", () => {
+test("the slow first call of each slot does not determine the batch size", () => {
   const map = mapOf();
   map.at(0, { type: "slots", count: 40 });
   const pilot = map.at(0, arrived(range(0, 5_000))).send;
@@ -258,7 +258,7 @@ test("the first call of each slot, which is slow, does not speak for all", () =>
   expect(Math.min(...then.map(({ indexes }) => indexes.length))).toBeGreaterThan(10);
 });
 
-test("what a task hands back is spread over the slots that there are by now, as a first attempt", () => {
+test("spreads returned calls over the current slots without counting an attempt", () => {
   const { at, out } = afterPilot(5_000, 0.5);
   const { taskId, indexes } = out.send[0]!;
   const slots: MapEvent = { type: "slots", count: 20 };
@@ -269,7 +269,7 @@ test("what a task hands back is spread over the slots that there are by now, as 
   expect(again.map(({ attempt }) => attempt)).toEqual(Array(40).fill(1));
 });
 
-test("large calls go alone, and at once", () => {
+test("sends all long calls at once, one per task", () => {
   const { state, out } = afterPilot(5_000, 200);
   expect(out.send.every(({ indexes }) => indexes.length === 1)).toBe(true);
   expect(state.waiting.length).toBe(0);
@@ -326,7 +326,7 @@ function withValues(values: readonly LargeValue[], durationMs: number, rules?: P
   return { at, out, calls: out.send.map(({ indexes }) => indexes.length) };
 }
 
-test("quick calls whose values turn large go alone, unless it is one value", () => {
+test("batches short calls with large arguments only if they share the value", () => {
   expect(
     withValues(
       range(0, 400).map(() => text(10)),
@@ -343,13 +343,13 @@ test("copies of a large value are sent as others end, and two for each slot at l
   expect(at(4, { type: "slots", count: 50 }).send).toHaveLength(100 - 27);
 });
 
-test("a buffer that all tasks share holds none back", () => {
+test("a large buffer shared by all tasks does not delay sending", () => {
   expect(withValues(Array(400).fill({ bytes: 1e7, bufferBytes: 1e7 }), 200).calls).toHaveLength(
     400,
   );
 });
 
-test("nothing more is read while the open calls are large, unless the user says how many", () => {
+test("stops reading inputs while open calls are large, unless maxInFlight is set", () => {
   const values = range(0, 27).map(() => text(10));
   const { at, out } = withValues(values, 200);
   expect(out.pull).toBe(0);
@@ -357,7 +357,7 @@ test("nothing more is read while the open calls are large, unless the user says 
   expect(withValues(values, 200, { maxInFlight: 100 }).out.pull).toBe(100 - 27 - 8);
 });
 
-test("nobody waits long for a pilot that takes long", () => {
+test("sends more calls when the pilot phase times out", () => {
   const { at } = mapOf();
   at(0);
   expect(at(0, arrived(range(0, 1_000))).wakeAtMs).toBe(mapCoreLimits.pilotMs);
@@ -427,7 +427,7 @@ test.each([
   expect(busyMap(total, callMs, rules).at(3_000).remaining).toEqual(remaining);
 });
 
-test("tells once a second what remains, and at once when all is sent", () => {
+test("reports the remaining work every second, and at once when all calls are sent", () => {
   const { at } = busyMap(17, 1_000, { parallelism: 8 });
   expect(at(3_000)).toMatchObject({ remaining: { tasks: 9 }, wakeAtMs: 4_000 });
   expect(at(3_500).remaining).toBeNull();
@@ -484,7 +484,7 @@ test("a batch that reaches the time limit is split, and none of its calls fails"
   expect(out.send[0]?.indexes).toEqual(batch?.indexes.slice(0, 1));
 });
 
-test("calls go on as an earlier coordinator has left them", () => {
+test("keeps the failures and job sizes recorded by an earlier coordinator", () => {
   const { at } = mapOf();
   const size = { walltimeS: 120 };
   at(0);

@@ -102,7 +102,7 @@ it.each([
   expect(nextLimits(4, loads)).toEqual(limits);
 });
 
-it("takes the begin time that a resumed run has kept for past, if the run has made calls", () => {
+it("treats the begin time of a resumed run as past if calls have already run", () => {
   const definition = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
   const starts = (keepsJobOptions: boolean, done: number[]) =>
     jobGroups({ ...definition, keepsJobOptions }, new Set(done)).map(

@@ -44,13 +44,13 @@ test("lists of the length that is asked for are spread, all others go whole to e
   ]);
 });
 
-test("where nothing has that length the number of calls is refused, with all lengths", () => {
+test("rejects nInputs if no list has that length, and reports all lengths", () => {
   expect(() => counted(4, [1, 2], [7, 8, 9])).toThrow(
     "nothing has the 4 entries of nInputs: a has 2, b has 3",
   );
 });
 
-test("the same call is made so many times if there are no lists, or only lists of one", () => {
+test("repeats the call nInputs times if no list has more than one entry", () => {
   expect(counted(3, 5, "x")).toEqual([
     [5, "x"],
     [5, "x"],
@@ -60,7 +60,7 @@ test("the same call is made so many times if there are no lists, or only lists o
   expect(callsOf(new ParallelMap(pair, [7]))).toEqual([[7]]);
 });
 
-test("a list that is each() has that length too, or is named", () => {
+test("rejects an each() whose length is not nInputs, and names it", () => {
   expect(counted(2, each([1, 2]), [7])).toEqual([
     [1, [7]],
     [2, [7]],

@@ -31,7 +31,7 @@ test.each(Object.entries(values))("guesses %s within a factor of 3", async (_, m
   expect(Math.max(ratio, 1 / ratio)).toBeLessThan(3);
 });
 
-test("a value that calls have in common is new once, also within objects of their own", () => {
+test("counts a shared value once, even inside per-call objects", () => {
   const data = new Uint8Array(1e6);
   const sizes = new CallSizes();
   const [first, second] = list(2, (order) => sizes.of([{ order, data }])!);
@@ -39,7 +39,7 @@ test("a value that calls have in common is new once, also within objects of thei
   expect(second!.values[0]).toBe(first!.values[0]);
 });
 
-test("says nothing of small calls, and leaves to the encoder what cannot be read", () => {
+test("returns no size for small calls or for arguments whose getters throw", () => {
   const broken = {
     get data() {
       throw new Error("no");

@@ -58,7 +58,7 @@ test("a generator is read no further than calls are wanted", async () => {
   expect(read).toBe(5);
 });
 
-test("an async iterable tells its end when it comes", async () => {
+test("reads an async iterable value by value, and then reports its end", async () => {
   const inputs = zipInputs(add, [each(three()), 5]);
   expect(inputs.count).toBe(Number.POSITIVE_INFINITY);
   expect(inputs.description).toContain("x: one per call (read as needed)");
@@ -71,7 +71,7 @@ test("an async iterable tells its end when it comes", async () => {
   ]);
 });
 
-test("lists say how many calls there are; what has no end gives as many", async () => {
+test("a list sets the number of calls when zipped with an infinite generator", async () => {
   const inputs = zipInputs(add, [range(3), each(count())]);
   expect(inputs.count).toBe(3);
   expect(await take(inputs.open(), 10)).toEqual([
@@ -81,13 +81,13 @@ test("lists say how many calls there are; what has no end gives as many", async 
   ]);
 });
 
-test("what ends before the others is named", async () => {
+test("names the input that ends too early", async () => {
   const short = zipInputs(add, [range(9), each(three())]).open();
   await take(short, 3);
   await expect(take(short, 1)).rejects.toThrow("y ended after 3 calls");
 });
 
-test("a generator is read once, a function that makes one again and again", async () => {
+test("a generator can be read once, and a generator function repeatedly", async () => {
   const once = zipInputs(add, [each(count()), 1]);
   once.open();
   expect(() => once.open()).toThrow(/x was read by an earlier run.*each\(\(\) => generate\(\)\)/);
@@ -95,7 +95,7 @@ test("a generator is read once, a function that makes one again and again", asyn
   expect(await take(again.open(), 1)).toEqual(await take(again.open(), 1));
 });
 
-test("what is left is closed, as a loop would", async () => {
+test("closing the source closes unfinished generators", async () => {
   let isClosed = false;
   const closing = function* () {
     try {

@@ -26,7 +26,7 @@ test.each<[string, unknown, string]>([
   expect(argumentsRecord([1, value])).toBe(`1, ${text}`);
 });
 
-test("what throws when it is looked at is told by its type", () => {
+test("shows only the type of a value that throws when inspected", () => {
   const shy = {
     get secret() {
       throw new Error("not yours");
@@ -43,7 +43,7 @@ test("what throws when it is looked at is told by its type", () => {
   expect(argumentsRecord([shy, new Rude()])).toBe("[object], [object]");
 });
 
-test("of an object with many fields no more are looked at than are told", () => {
+test("reads only the displayed fields of a large object", () => {
   let looks = 0;
   const get = () => looks++;
   const wide = Object.defineProperties(

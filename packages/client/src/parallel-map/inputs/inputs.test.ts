@@ -75,7 +75,7 @@ test("lists of different length are refused by name", () => {
   expect(() => zipInputs(f, [[1, 2, 3], [4]])).toThrow(/x has 3, y has 1.*shared\(\)/s);
 });
 
-test("whoever wants all combinations is shown how to ask for them", () => {
+test("suggests grid() for lists of different lengths", () => {
   const sweep = function sweep(x: number, y: number, z?: number) {
     return x + y + (z ?? 0);
   };
@@ -104,7 +104,7 @@ test("a grid gives every combination to a function of as many parameters", () =>
   expect(allCalls(zipInputs(one, [grid({ a: [1], b: [5] })]))).toEqual([[{ a: 1, b: 5 }]]);
 });
 
-test("without a list nothing says how many calls to make", () => {
+test("suggests ParallelMap.times if no argument is a list", () => {
   expect(() => zipInputs(f, [1, 2])).toThrow(/ParallelMap\.times/);
 });
 

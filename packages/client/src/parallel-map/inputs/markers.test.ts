@@ -41,7 +41,7 @@ test("grid() makes every combination, the last field changing fastest", () => {
   expect(grid({ a: [1, 2], b: [] }).values).toEqual([]);
 });
 
-test("grid() refuses what is no list, and what nobody can hold", () => {
+test("grid() rejects non-lists and too many combinations", () => {
   expect(() => grid({ a: [1], b: 4 as unknown as number[] })).toThrow("the field b");
   expect(() => grid({ a: range(5000), b: range(5000) })).toThrow("25000000 combinations");
 });

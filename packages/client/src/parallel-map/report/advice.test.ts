@@ -19,7 +19,7 @@ import {
 
 const f = () => 1;
 
-test("whoever typed a command is told a command", () => {
+test("advice for the command line uses commands and flags", () => {
   const goOn = (folder: string) =>
     howToGoOn(folder, "shell").replace(`to resume: ${commandText("acme")} `, "");
   expect(goOn(join(process.cwd(), "out"))).toBe("resume out");
@@ -30,7 +30,7 @@ test("whoever typed a command is told a command", () => {
   expect(storedFunctionText(f, "shell")).toContain("--function FILE#f --accept-new-code");
 });
 
-test("whoever wrote a program is told what to write", () => {
+test("advice for programs uses JavaScript syntax", () => {
   expect(howToGoOn("/data/out", "program")).toContain('ParallelMap.resume("/data/out")');
   const named = 'ParallelMap.resume("/data/out", { name: "fit" })';
   expect(howToGoOn("/data/out", undefined, "fit")).toContain(named);

@@ -44,7 +44,7 @@ test("counts, arguments, and the function's own error with its stack", () => {
   expect(error.cause).toBeInstanceOf(RangeError);
 });
 
-test("tells the first few of many, shortly", () => {
+test("shows only the first few of many failures", () => {
   const error = failing(range(20));
   expect(error.message).toMatch(/^20 of 20 calls of invert failed\n/);
   expect(error.message.match(/^call \d+,/gm)).toHaveLength(5);
@@ -54,7 +54,7 @@ test("tells the first few of many, shortly", () => {
   expect(longest).toBeLessThan(400);
 });
 
-test("an error that many calls share is told once", () => {
+test("shows an error that many calls share only once", () => {
   const error = new Error("fit cannot be started on n7: it is in no folder of PATH");
   const { message } = failing(range(20), { error });
   expect(message.match(/in no folder of PATH/g)).toHaveLength(1);
@@ -91,7 +91,7 @@ test("is short when nobody catches it", () => {
   expect(printed.match(/no inverse of 7/g)).toBeNull();
 });
 
-test("an error that is not the function's own has no stack to tell", () => {
+test("omits the stack of acme's own errors", () => {
   const message = failingWith(new LostDataError("invert-0", "all its holders left"));
   expect(message).toMatch(/LostDataError: the value of invert-0 .* retry\(\)$/);
 });
@@ -108,7 +108,7 @@ test("the stack ends where the function was called", () => {
   expect(message).toMatch(/call 0, invert\(1, 2\):\n {2}Error: boom\n {6}at invert \(.*:3:9\)$/);
 });
 
-test("where it ran, how often, and what it wrote last", () => {
+test("shows a failed call's attempts, location and last output", () => {
   const facts = { attempts: 3, worker: "tls://10.0.0.7:4001", host: "n7", jobId: "815_2" };
   const { message } = failing([3], { ...facts, logTail: "step 1\nstep 2" });
   expect(message).toContain(" 3 attempts, on n7, worker tls://10.0.0.7:4001, job 815_2:\n");

@@ -22,7 +22,7 @@ test("a log is beside results in files, and elsewhere only if it is asked for", 
   await expect(checkLogfile(join(folder, "sub"))).rejects.toThrow("is a folder");
 });
 
-test("lines are added in order to what is there; a log that cannot be written harms nobody", async () => {
+test("appends lines in order, and ignores write errors", async () => {
   const path = join(temporaryFolder(), "run.log");
   writeFileSync(path, "before\n");
   const log = new LogFile(path);

@@ -34,7 +34,7 @@ test("a hundred thousand updates in a second are a dozen writes on a terminal", 
   expect(written.at(-1)).toBe("\n");
 });
 
-test("elsewhere it is a line now and then, and one at the end", () => {
+test("without a terminal, prints periodic lines and a final line", () => {
   const written: string[] = [];
   let nowMs = 0;
   const bar = new ProgressBar(300, { write: (text) => written.push(text) }, () => nowMs);
@@ -56,7 +56,7 @@ test("without a known total it counts, and knows the rate", () => {
   expect(progressBar(open, 80)).toBe("1200 [00:10<?, 120it/s, 3 failed]");
 });
 
-test("what an earlier run did says nothing of the rate", () => {
+test("the rate excludes calls from earlier sessions", () => {
   const resumed = { done: 60, failed: 0, resumed: 50, total: 100, elapsedMs: 10_000 };
   expect(progressBar(resumed, 60)).toContain("60/100 [00:10<00:40, 1.0it/s]");
 });

@@ -14,7 +14,7 @@ function printed(print: (printer: RunPrinter) => void): string {
   return write.mock.calls.map(([text]) => text).join("");
 }
 
-test("calls without arguments have nothing said of them", () => {
+test("prints no description of inputs for calls without arguments", () => {
   const text = printed((printer) => {
     const calls = repeatInputs(3, () => 1, []);
     printer.begin(calls, { where: "a cluster", notes: [], known: 0 });
@@ -23,7 +23,7 @@ test("calls without arguments have nothing said of them", () => {
   expect(text).toMatch(/^acme: 3 calls of f on a cluster\nacme: 0\/3 .*\n$/);
 });
 
-test("files that others may read get the way to the dashboard without its token", () => {
+test("redirected output shows the dashboard link without its token", () => {
   const link = "http://127.0.0.1:4711/status?token=secret";
   const cluster = { address: "tls://127.0.0.1:1", dashboard: { link, machine: hostname() } };
   vi.stubEnv("SSH_CONNECTION", undefined);
@@ -36,7 +36,7 @@ test("files that others may read get the way to the dashboard without its token"
   expect(text).toContain(`acme: dashboard: http://127.0.0.1:4711/status (${how})\n`);
 });
 
-test("who leaves is told what there is, and nothing where there is nothing to do", () => {
+test("on exit, prints only the counts if there is no advice on resuming", () => {
   const text = printed((printer) => printer.leaving({ done: 2, failed: 1 }, ""));
   expect(text).toBe("acme: 2 of 3 calls of f are done, 1 failed\n");
 });

@@ -82,7 +82,7 @@ test.for<[string, Made]>([
   });
 });
 
-test("more than memory is to hold at a time is copied in passes", async (context) => {
+test("results that exceed the memory budget are copied in several passes", async (context) => {
   const make = (i: number) => ({
     data: new Float64Array(1e6).fill(i).map((x, k) => x + k / 1e6),
     shape: [1_000, 1_000],
@@ -96,7 +96,7 @@ result = [d.is_virtual, bool((d[()] == want).all())]`;
   expect(runH5py(context, check, files.container.path as string)).toEqual([false, true]);
 });
 
-test("two runs of 800 calls are right at once where few files may be open", async (context) => {
+test("two containers of 800 calls read correctly under a low open-file limit", async (context) => {
   const runs = [
     await runOf({ count: 800, shape: [null], make: (i) => i }),
     await runOf({ count: 800, shape: [null, 200], make: (i) => values(200, i) }),
@@ -111,7 +111,7 @@ result = [bool((one[()] == numpy.arange(800)).all()), bool((two[()] == want).all
   expect(runH5py(context, check, ...containers)).toEqual([true, true]);
 });
 
-test("what has no container has nothing to put together", async () => {
+test("consolidate rejects a run without a container", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const inputs = zipInputs(((x: number) => x) as never, [[1]]);
   const options = { outputDir, output: "serialized" } as const;

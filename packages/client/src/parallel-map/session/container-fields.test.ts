@@ -196,7 +196,7 @@ test("a linked container has a view, and is known to lack a file that is gone", 
   expect(await describeRun(folder)).toMatchObject({ holdsResults: false, lost: 1 });
 });
 
-test("of more files than a reader may open it has links, which never show NaN", async (context) => {
+test("a linked container over many files uses links instead of a view that shows NaN", async (context) => {
   const values = Array.from({ length: storageLimits.viewFiles + 1 }, (_, k) => k);
   const options = { container: "linked", resultShape: [null], fsync: false } as const;
   const { folder, container } = await runHere(values, options);

@@ -35,7 +35,7 @@ async function goOn(name: string) {
   return RunSession.open({ fn, inputs, options });
 }
 
-test("runs of earlier versions are told of", async () => {
+test("runs of earlier versions can be described and verified", async () => {
   const facts = { done: 3, failed: 0, missing: 0, notHdf5: 0, computedBy: null };
   expect(await describeRun(folder, { name: "größe" })).toMatchObject({ name: "gr__e", ...facts });
   expect(await describeRun(folder, { name: "power" })).toMatchObject({
@@ -53,7 +53,7 @@ test("runs of earlier versions are told of", async () => {
   }
 });
 
-test("their tables are whole", async () => {
+test("the tables of earlier versions' runs are complete", async () => {
   const given = { weight: 0.5, host: "node7" };
   expect((await (await readResults(folder, { name: "score" })).rows()).slice(2)).toMatchObject([
     { call: 2, subject: "s03", ...given, status: "failed", error: "Error: no scan", seconds: null },
@@ -68,12 +68,12 @@ test("their tables are whole", async () => {
   expect(await single.value(2)).toBe(9);
 });
 
-test("a view of an earlier version is known to lack what its files had", async () => {
+test("a missing file behind an earlier version's view is reported as lost", async () => {
   rmSync(join(folder, "score_payload", "score_1.h5"));
   expect(await describeRun(folder, { name: "score" })).toMatchObject({ done: 2, lost: 1 });
 });
 
-test("they are gone on with, and what was done is in the container with the rest", async (context) => {
+test("runs of earlier versions resume, with old and new results in the container", async (context) => {
   for (const name of ["gr__e", "power"]) {
     const files = await goOn(name);
     expect(files.container.path).toBe(join(folder, `${name}.h5`));

@@ -48,7 +48,7 @@ test("a container is brought up to date once its process is dead", async (contex
   await files.close("cancelled", 4);
 });
 
-test("that of a run that came to its end stays as it is", async () => {
+test("the container of a cleanly closed run is not updated", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   await files.close("cancelled", 4);
@@ -67,7 +67,7 @@ async function killed(outputDir: string): Promise<RunSession> {
   return files;
 }
 
-test("who looks at a run removes nothing in it", async () => {
+test("updating the container deletes no result file", async () => {
   const outputDir = temporaryFolder();
   const files = await killed(outputDir);
   expect(await updateContainer(outputDir)).toBe(true);
@@ -85,7 +85,7 @@ test("the run of somebody else is left as it is", async () => {
   await files.close("cancelled", 4);
 });
 
-test("no function that lies in a run is made by looking at it", async () => {
+test("updating the container refuses to load a function stored in the attributes", async () => {
   const outputDir = temporaryFolder();
   const files = await killed(outputDir);
   const { frames } = await encodeValue({ note: () => "run by whoever looks" });
@@ -94,7 +94,7 @@ test("no function that lies in a run is made by looking at it", async () => {
   await files.close("cancelled", 4);
 });
 
-test("a run whose files would lie elsewhere is none", async () => {
+test("a run whose name points outside its folder is rejected", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   const path = join(outputDir, ".acme", "run.json");
@@ -104,7 +104,7 @@ test("a run whose files would lie elsewhere is none", async () => {
   await files.close("cancelled", 4);
 });
 
-test("a run says who computes it, and which of its results are no HDF5", async () => {
+test("describeRun reports the owning process and the number of non-HDF5 results", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   await storeResult(files.job, 0, 0);
@@ -115,7 +115,7 @@ test("a run says who computes it, and which of its results are no HDF5", async (
   expect(await describeRun(outputDir)).toMatchObject({ notHdf5: 1, computedBy: null });
 });
 
-test("a call that gives nothing has no result beside the container", async () => {
+test("a call that returns undefined does not count as a non-HDF5 result", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   files.finished(0, await storeResult(files.job, 0, undefined));

@@ -137,7 +137,7 @@ test("after an update each row has the result of its own inputs", async () => {
   await expect(results.value(3)).rejects.toThrow("the run has no such call");
 });
 
-test("a damaged result is no number, and one without a line in the journal counts", async () => {
+test("damaged files yield no values, and a result without a journal entry is read", async () => {
   const { folder } = await runHere([{ loss: 1.5 }, 2.5, 3.5, { loss: 4.5 }]);
   for (const [name, number] of [
     ["f_0.msgpack", 1.5],
@@ -235,7 +235,7 @@ test.each(["csv", "tsv"] as const)(
   },
 );
 
-test("only texts that begin like formulas are escaped, and only in our tables undone", async () => {
+test("only formula-like strings are escaped, and other tables are not unescaped", async () => {
   const { folder } = await runHere(["=1+1", "-0.5", "007", "-x"].map((t) => ({ t, n: -0.5 })));
   const cells = (await textOf(folder))
     .split("\n")

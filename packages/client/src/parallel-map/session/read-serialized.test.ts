@@ -25,7 +25,7 @@ test.each<[string, unknown]>([
   expect(await readSerialized(path)).toEqual(value);
 });
 
-test("so does a value that HDF5 could hold, if it was to be serialized", async () => {
+test("reads a number that was stored with serialized output", async () => {
   expect(await readSerialized(await stored(3, "serialized"))).toBe(3);
 });
 

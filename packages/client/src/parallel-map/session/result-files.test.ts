@@ -269,7 +269,7 @@ result = [describe(f[f"comp_{i}/result_0"]) for i in range(8)]`;
   ]);
 });
 
-test("a call that gives nothing has no result that could not be stored", async () => {
+test("a call that returns undefined is not listed as a fallback file", async () => {
   const saves = (i: number) => (i === 2 ? { a: 1 } : undefined);
   const files = await runHere(saves, 3);
   expect(files.container.fallbacks).toEqual(["saves_2.msgpack"]);
@@ -422,7 +422,7 @@ test("a second try of a call keeps the file of the first", async () => {
   expect(existsSync(join(outputDir, "counted_payload", "counted_0.h5"))).toBe(true);
 });
 
-test("a task that another worker has begun is gone on with, also behind a call that fails", async () => {
+test("a restarted task reuses existing results, even those after a failed call", async () => {
   const made: number[] = [];
   const odd = (i: number) => {
     made.push(i);
@@ -443,7 +443,7 @@ test("a task that another worker has begun is gone on with, also behind a call t
   expect(names).toEqual(["odd_0.h5", undefined, "odd_2.h5", "odd_3.h5", "odd_4.h5"]);
 });
 
-test("what options contradict is told, and what there is not is refused", () => {
+test("warns about options without effect, and rejects invalid options", () => {
   const memory: ComputeMapOptions = { output: "memory", outputDir: "x", resultShape: [null] };
   expect(storageRules(memory).notes).toEqual(['outputDir does nothing with output "memory"']);
   const unknown = { output: "paper" } as unknown as ComputeMapOptions;

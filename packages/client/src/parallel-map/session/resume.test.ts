@@ -41,7 +41,7 @@ async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1
 
 const missing = ({ done }: RunSession) => range(5).filter((i) => !done.has(i));
 
-test("a second session does what the first left", async () => {
+test("a second session computes only the missing calls", async () => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir);
   expect(missing(first.files)).toEqual([0, 1, 2, 3, 4]);
@@ -161,7 +161,7 @@ test("another function is refused unless it is accepted, and results say who mad
   await third.end();
 });
 
-test("the message tells which captured variable makes a function another one", async () => {
+test("the error names the captured variable that changed", async () => {
   const outputDir = temporaryFolder();
   const begun = (started: Date, factor: Float64Array, same = { a: [new Date(0)] }) =>
     begin(outputDir, function f(x) {
@@ -179,7 +179,7 @@ test("the message tells which captured variable makes a function another one", a
   await (await begun(new Date(1), new Float64Array(500))).end();
 });
 
-test("a run that knows its function by the former hash goes on, and by the whole one from then on", async () => {
+test("a run with the former code hash resumes, and records the current hash", async () => {
   const outputDir = temporaryFolder();
   const usesModules = (x: number) => zipInputs.length + x;
   const first = await begin(outputDir, usesModules);
@@ -211,7 +211,7 @@ test("a run whose owner lives is refused; one whose owner is dead is taken over"
   await second.end();
 });
 
-test("two who find a dead owner at the same moment do not both take over", async () => {
+test("only one of several concurrent sessions becomes the owner", async () => {
   const outputDir = temporaryFolder();
   await (await begin(outputDir)).end();
   const tries = await Promise.allSettled(Array.from({ length: 8 }, () => begin(outputDir)));
@@ -242,7 +242,7 @@ test("functions that share a folder have records of their own", async () => {
   expect([first.files.nameInFolder, second.files.nameInFolder]).toEqual([undefined, "triple"]);
 });
 
-test("functions that share a folder tell of their failures in files of their own", async () => {
+test("functions that share a folder have separate failure files", async () => {
   const outputDir = temporaryFolder();
   const run = async (fn: F, error?: Error) => {
     const { files, end } = await begin(outputDir, fn);
@@ -275,7 +275,7 @@ test("function and inputs come back from the folder", async () => {
   await files.close("done", 5);
 });
 
-test("a folder that is not there is told from one without a run", async () => {
+test("a missing folder and a folder without a run give different errors", async () => {
   const folder = temporaryFolder();
   await expect(restoreRun(folder, {})).rejects.toThrow("holds no run");
   await expect(restoreRun(join(folder, "x"), {})).rejects.toThrow("there is no such folder");
@@ -302,7 +302,7 @@ test("without flushing, what the journal does not vouch for is computed again", 
   await again.close("cancelled", 3);
 });
 
-test("who made the results is written beside them, session after session", async () => {
+test("provenance.json records every session", async () => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir);
   await first.files.begin({ scheduler: "tls://here:1", origin: "a test" });

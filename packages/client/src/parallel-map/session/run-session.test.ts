@@ -31,7 +31,7 @@ test.each([
   expect(fileNameOf(named(name))).toBe(expected);
 });
 
-test("two functions whose names no file can have are two in one folder", async () => {
+test("functions with awkward or similar names get separate runs in one folder", async () => {
   const outputDir = temporaryFolder();
   const names = [
     "größe",
@@ -87,7 +87,7 @@ test("an output folder is made with all above it, and used as given", async () =
   await files.close("done", 2);
 });
 
-test("without one a new folder with a time stamp is made each time", async () => {
+test("without outputDir, each run gets a new timestamped folder", async () => {
   const folder = temporaryFolder();
   const before = process.cwd();
   process.chdir(folder);

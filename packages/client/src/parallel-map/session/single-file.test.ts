@@ -83,7 +83,7 @@ test("a session that finds all in the file has nothing to do, and writes nothing
   expect(readdirSync(join(outputDir, "odd_payload"))).toEqual(["odd_1.msgpack"]);
 });
 
-test("while a call is missing its files stay, and the file is made anew when it came", async (context) => {
+test("per-call files stay until the last call finishes and the container is rebuilt", async (context) => {
   const outputDir = temporaryFolder();
   const first = await begin({ outputDir, fn: growing });
   await first.compute(0, 2);
@@ -103,7 +103,7 @@ with h5py.File(paths[0]) as f:
   ]);
 });
 
-test("a death between the whole file and the end of the others is tidied up", async () => {
+test("per-call files left by a crash during cleanup are removed by the next session", async () => {
   const outputDir = temporaryFolder();
   const first = await begin({ outputDir, fn: growing });
   await first.compute(0, 1, 2);

@@ -66,7 +66,7 @@ test("a run that is to clean up leaves its container and what HDF5 cannot hold",
   expect(runH5py(context, values, container)).toEqual([[0], [1], [9]]);
 });
 
-test("no file is removed of a run in which one cannot be read", async (context) => {
+test("tidy removes nothing if a result file is unreadable", async (context) => {
   const outputDir = temporaryFolder();
   const { compute, end } = await begin(outputDir);
   await compute(0, 1, 2, 3);
@@ -83,7 +83,7 @@ test("no file is removed of a run in which one cannot be read", async (context) 
   expect(runH5py(context, mask, container)).toEqual([true, false, true, true]);
 });
 
-test("one that is there is tidied when it is whole, and not before", async (context) => {
+test("tidy accepts only a complete run that is not in use", async (context) => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir);
   await first.compute(0, 1, 2);

@@ -29,7 +29,7 @@ async function runIn(outputDir: string, count: number): Promise<RunSession> {
   return files;
 }
 
-test("a whole run is in order", async () => {
+test("a complete run passes verification", async () => {
   const outputDir = temporaryFolder();
   const files = await runIn(outputDir, 5);
   const fine = { ok: true, checked: 5, present: 5, problems: [] };
@@ -61,7 +61,7 @@ test("what is missing, cut, changed or left over is named", async () => {
   ]);
 });
 
-test("only old folders of ours that nobody computes are removed", async () => {
+test("cleanup removes only old acme folders that are not in use", async () => {
   const folder = temporaryFolder();
   const made = (name: string, days: number) => {
     mkdirSync(join(folder, name), { recursive: true });
