@@ -1,21 +1,21 @@
-// The variables that tell the libraries and programs of a call how many CPUs and which GPUs it has. Each
-// slot of a worker has variables of its own, which the processes that it starts inherit.
+// Sets the environment variables from which a call's libraries and programs learn how many CPUs and which
+// GPUs to use. Each slot of a worker has its own environment, which its child processes inherit.
 import { runningTask } from "@acme/runtime/task";
 import { threadVariables } from "@acme/runtime/text";
 
-/** What each call of a map was promised. */
+/** The CPUs and GPUs that are reserved for each call of a map. */
 export interface CallShare {
   readonly threads: number | undefined;
   readonly gpus: number | undefined;
-  /** It sees just that many GPUs, which no other running task has, rather than those of its slot. */
+  /** If true, the call sees exactly `gpus` GPUs that no other running task uses, instead of its slot's GPUs. */
   readonly isExact?: boolean;
 }
 
-/** @returns what puts them back, for the tasks that the slot runs next */
+/** Sets the variables for a call. Returns a function that restores them for the slot's next tasks. */
 export function setCallVariables({ threads, gpus, isExact }: CallShare): () => void {
   const { env } = process;
   const values = threads === undefined ? [] : threadVariables.map((name) => [name, `${threads}`]);
-  // A slot sees only its share of the worker's GPUs, also if its task has them all.
+  // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
   const all = env.ACME_WORKER_GPUS;
   if (all && (gpus ?? 0) >= all.split(",").length) values.push(["CUDA_VISIBLE_DEVICES", all]);
   const own = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus);
@@ -31,6 +31,9 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
   };
 }
 
-/** A process reads these when it starts, so it can make only calls that have the same. */
+/**
+ * Returns the current values of the variables as one string. A process reads them only at startup, so it
+ * can be reused only for calls with the same values.
+ */
 export const callVariablesText = (): string =>
   JSON.stringify([...threadVariables, "CUDA_VISIBLE_DEVICES"].map((name) => process.env[name]));

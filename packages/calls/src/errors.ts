@@ -17,7 +17,7 @@ export class CallTimeoutError extends AcmeError {
   }
 }
 
-/** A signal to the whole job may have cut a call short; a map runs it again, a few times. */
+/** Thrown when a signal to the whole job may have interrupted a call. The map retries the call a few times. */
 export class CallInterruptedError extends AcmeError {
   readonly code = "CALL_INTERRUPTED";
   readonly signal: string;
@@ -53,7 +53,10 @@ export class ScriptEditedError extends AcmeError {
   }
 }
 
-/** SIGKILL is how kernels, batch systems and our nannies end what takes too much memory; a shell reports it as 137. */
+/**
+ * Whether an error suggests that a call ran out of memory. Kernels, batch systems and nannies send SIGKILL
+ * in that case, which a shell reports as exit code 137.
+ */
 export function isOutOfMemory(error: Error): boolean {
   const { code, signal, exitCode, death, limit } = error as Error & Record<string, unknown>;
   if (code === "COMMAND_FAILED") return signal === "SIGKILL" || exitCode === 137;

@@ -1,4 +1,4 @@
-// The code that makes calls on a worker: of JavaScript functions, Python functions and programs.
+// Runs calls of JavaScript functions, Python functions and programs on a worker.
 export type { CallShare } from "./call-variables.js";
 export { runAttachedProgram } from "./command/attached-program.js";
 export {

@@ -1,52 +1,61 @@
 // Limits for calls on workers: their logs, Python processes and scripts.
 
 export const callLimits = Object.freeze({
-  /** How long calls that are cancelled may go on before their workers end them, and a little. */
+  /** How long a cancelled call may keep running before its worker terminates it, plus a margin. */
   cancelledMs: 750,
-  /** Bytes of the log of one attempt of a call, and characters of it in reports and on terminals. */
+  /** Maximum size of one attempt's log. The next two limit the excerpts in reports and on the terminal. */
   logBytes: 1_000_000,
   logTailChars: 4_000,
   logShownChars: 64_000,
-  /** Seeds of runs are whole numbers below this. */
+  /** Exclusive upper bound of a run's integer seed. */
   seeds: 2 ** 32,
 });
 
-/** Of the Python processes in which our workers make the calls of a map. */
+/** Limits for the Python processes in which acme workers run calls. */
 export const pythonProcessLimits = Object.freeze({
-  /** For an interpreter to say which it is, from a slow file server or out of a container. */
+  /** Timeout for probing an interpreter, which may start from a slow file server or a container image. */
   checkMs: 120_000,
-  /** Calls whose names are compared with a function's parameters before a map begins. */
+  /** How many calls have their argument names checked against the function's parameters before a map starts. */
   checkedCalls: 1_000,
-  /** What the imports of a file may take besides the time limit of a call. */
+  /** Time allowed for a file's imports, in addition to the call's time limit. */
   importMs: 600_000,
   /** How often a task that waits for a call checks whether earlier results are due to be flushed. */
   flushMs: 50,
-  /** A process without a call ends after this long; a thread keeps so many, for maps that take turns. */
+  /** An idle process exits after this long. A thread keeps up to `idlePerThread` of them, for maps that alternate. */
   idleMs: 10_000,
   idlePerThread: 2,
-  /** A process is replaced once it has grown by this part of a call's memory since its first call, … */
+  /**
+   * A process is replaced only if it has grown, since its first call, by this fraction of a call's memory
+   * allowance.
+   */
   grownShare: 0.1,
-  /** … and another call would fill this part, … */
+  /** A grown process is replaced if its next call would bring memory use above this fraction of the allowance. */
   fullShare: 0.85,
-  /** … together with the worker itself, which counts for at most this part. */
+  /** The worker's own memory counts towards `fullShare`, up to this fraction of the allowance. */
   workerShare: 0.4,
-  /** Calls whose random generators are remembered; processes that share a seed do so from the first. */
+  /** How many calls have their random states compared. A shared seed already shows in the first calls. */
   comparedDraws: 1_000,
 });
 
-/** Of the scripts that a program consists of. */
+/** Limits for finding and watching the scripts that a program consists of. */
 export const scriptLimits = Object.freeze({
-  /** Files that are followed from one command; each call looks at all of them. */
+  /** Maximum number of scripts tracked for one command. Each call checks all of them. */
   followedFiles: 1_000,
   /** A larger script is watched, but not searched for the names of others. */
   readBytes: 2 * 2 ** 20,
-  /** So much is read to find the interpreter of a file, and the arguments of a call in a script. */
+  /**
+   * Bytes read to find a file's interpreter. `argumentChars` limits the search for a call's arguments in a
+   * script.
+   */
   firstLineBytes: 256,
   argumentChars: 2_000,
-  /** Calls wait so long for an edit of a script to be undone; then the run stops. */
+  /** How long calls wait for an edit of a script to be undone before the run stops. */
   waitMs: 10 * 60_000,
-  /** How often a run, and a call that waits, look at the scripts. */
+  /** How often a run or a waiting call checks the scripts. */
   lookMs: 1_000,
-  /** A script that is saved unchanged during more attempts of a call is saved by the program itself. */
+  /**
+   * If a script is saved unchanged during more attempts in a row than this, the program is assumed to save
+   * it itself.
+   */
   repeatsAfterSaving: 2,
 });

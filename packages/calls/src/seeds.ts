@@ -1,14 +1,14 @@
-// The seeds of calls: made from the seed of a run and the number of a call, so that no two calls of a
-// run have the same. Knows nothing of where those two come from.
+// Derives each call's random seed from the run's seed and the call's number. No two calls of a run share a
+// seed.
 
-/** Different for each call of a run, and spread over all 32 bits. */
+/** Returns a 32-bit seed that is unique among the calls of a run. */
 export const seedOf = (runSeed: number, index: number): number => mixed(runSeed, index, -1) >>> 0;
 
-/** The same below 2^31. Not a part of `seedOf`, whose parts may be equal for two calls. */
+/** Returns a unique seed below 2^31. Truncating `seedOf` instead could give two calls the same seed. */
 export const seed31Of = (runSeed: number, index: number): number =>
   mixed(runSeed, index, 2 ** 31 - 1);
 
-/** Every step maps the numbers within `mask` one to one. */
+/** Mixes the bits. Each step is a bijection on the numbers within `mask`, so distinct indexes stay distinct. */
 function mixed(runSeed: number, index: number, mask: number): number {
   let bits = (Math.imul(runSeed ^ (runSeed >>> 15), 0x2c1b3c6d) ^ index) & mask;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b) & mask;
@@ -16,7 +16,10 @@ function mixed(runSeed: number, index: number, mask: number): number {
   return bits ^ (bits >>> 16);
 }
 
-/** Number and run seed of a task outside of a map. Keys of `client.map` end in a UUID and a number. */
+/**
+ * Derives a run seed and call number from the key of a task outside a map. Keys of `client.map` end in a
+ * UUID and a number.
+ */
 export function placeOfKey(key: string): { readonly runSeed: number; readonly index: number } {
   const [, run = key, index = 0] = /^(.*-[\da-f]{12})-(\d+)$/s.exec(key) ?? [];
   let runSeed = 0;

@@ -1,5 +1,5 @@
-// What a function may ask about the call that it was made by. Users' functions call this where they
-// run, so that next to nothing is loaded here; who makes calls publishes the answer.
+// Gives a user's function access to the context of its call. User code imports this module on workers, so
+// it loads very little; the code that runs a call supplies the context.
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
@@ -25,45 +25,45 @@ export interface TaskContext {
   log(...values: readonly unknown[]): void;
 }
 
-/** What programs are told besides; members of an MPI team have none of it. */
+/** The extended context for programs and Python processes. Members of an MPI team have none of these fields. */
 export interface ProgramContext extends TaskContext {
   /** As `seed`, but below 2^31. */
   readonly seed31?: number;
-  /** The map's, for programs without one of their own. */
+  /** The map's grace period, used for programs that do not set their own. */
   readonly gracePeriodMs?: number | undefined;
   /** Adds to the log of the call. */
   write?(data: string | Uint8Array): void;
-  /** Tells whoever runs the map. */
+  /** Sends a warning to the user who runs the map. */
   warn?(text: string): void;
-  /** Milliseconds of the call that went into starting a process for many calls, and do not count. */
+  /** Time spent starting a reusable process, which is subtracted from the call's duration. */
   setUpMs?: number;
-  /** The call ran out of memory in a process that had made other calls, and is to be started again. */
+  /** Set if the call ran out of memory in a reused process, and must be restarted in a new one. */
   needsNewProcess?: boolean;
-  /** How long a Python process took for the call, which it may have made before the task got to it. */
+  /** The call's duration as measured by Python, which may have run it ahead of the task. */
   pythonMs?: number;
-  /** The further calls of its task. */
+  /** The remaining calls of the same task. */
   batch?: BatchSource | undefined;
-  /** What the programs and Python processes of the call have used. */
+  /** The resource usage of the call's programs and Python processes. */
   usage?: CallUsage | undefined;
-  /** Undefined where nobody asks what the call does with files. */
+  /** Undefined if the call's use of files is not observed. */
   files?: CallFiles | undefined;
   /**
-   * Present where a Python process may keep the large arrays of the result, to write them itself.
+   * Present if a Python process may keep the result's large arrays and write them to the file itself.
    *
-   * @param done - is called once the result is stored or dropped
+   * @param done - called once the result is stored or dropped
    */
   holdArrays?: ((arrays: HeldArrays, done: () => void) => void) | undefined;
-  /** A call whose time is over waits for this. */
+  /** Registers a program whose exit the call waits for after a timeout. */
   stopsWith?(programEnded: Promise<unknown>): void;
 }
 
-/** How long a task may still run, and how many bytes it may still take in. */
+/** The time and the result bytes that a task has left. */
 export interface BatchLimits {
   readonly ms: number;
   readonly answerBytes: number;
 }
 
-/** Lets a Python process make the next calls of a task without waiting to be asked for each. */
+/** Lets a Python process run the next calls of a task without a separate request for each. */
 export interface BatchSource {
   readonly limits: BatchLimits;
   /** Up to `most` calls that directly follow the current one, and are ready to start. */
@@ -72,7 +72,7 @@ export interface BatchSource {
   ): readonly { readonly context: ProgramContext; readonly inputs: readonly unknown[] }[];
   /** Set while the process is ahead of the task, which must either take all answers or call this. */
   stop: (() => Promise<void>) | undefined;
-  /** The process has died or was stopped, and may have begun calls that it has not answered. */
+  /** True if the process died or was stopped, so that it may have started calls without answering them. */
   wasCutShort: boolean;
 }
 
@@ -111,15 +111,15 @@ export function programContext(): ProgramContext {
   };
 }
 
-/** @internal A Python process, which is known by the identity of this object. */
+/** @internal Identifies a Python process. The same object is passed for all calls of one process. */
 export interface ObservedProcess {
-  /** No other process of any host has it. */
+  /** Unique across all hosts. */
   readonly id: string;
 }
 
-/** @internal What a Python process has done since its last answer. All paths are absolute. */
+/** @internal The files that a Python process has used since its last answer. All paths are absolute. */
 export interface ObservedFiles {
-  /** The answer is that of the import, and not of a call. */
+  /** True if the files were used while importing the function, rather than by a call. */
   readonly isImport: boolean;
   /** Data files that it opened for reading. */
   readonly reads: readonly {
@@ -135,17 +135,21 @@ export interface ObservedFiles {
     readonly paths: readonly string[];
   }[];
   readonly writes: readonly string[];
-  /** The user's modules that it has imported, without a hash for those that it got as texts. */
+  /** The user's modules that were imported. Modules loaded from stored copies have no hash here. */
   readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
-  /** Only if it has imported further packages. */
+  /** Set only if the process has imported new packages. */
   readonly environment?: PythonEnvironment | undefined;
-  /** The call has certainly changed no file. */
+  /** True if the call is known not to have changed any file. */
   readonly wroteNothing: boolean;
 }
 
 /** @internal Records what one call does with files. */
 export interface CallFiles {
-  /** The user's function is about to be called. @throws errors of the file system */
+  /**
+   * Called just before the user's function runs.
+   *
+   * @throws errors of the file system
+   */
   start(): void;
   observe(process: ObservedProcess, files: ObservedFiles): void;
 }

@@ -1,5 +1,5 @@
-// Runs the program of one call with the user's terminal, for `acme debug`, and writes the same call as a
-// line for the shell. The call is filled in and its result is read as on a worker.
+// Runs the program of one call attached to the user's terminal, for `acme debug`, and formats the
+// equivalent shell command. Placeholders are filled and the result is parsed as on a worker.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -22,20 +22,20 @@ import { give, type ProgramEnd, type ProgramStart } from "./start-program.js";
 type Words = Pick<ProgramStart, "program" | "args" | "env">;
 
 interface Attachment {
-  /** Ends the program. */
+  /** Terminates the program when aborted. */
   readonly stop: AbortSignal;
-  /** Gets the line for the shell before the program starts. */
+  /** Receives the equivalent shell command before the program starts. */
   readonly onLine: (line: string) => void;
 }
 
-/** @throws what `runCommand` throws, but for a timeout */
+/** @throws the same errors as `runCommand`, except that there is no timeout */
 export async function runAttachedProgram(
   spec: CommandSpec,
   inputs: readonly unknown[],
   { stop, onLine }: Attachment,
 ): Promise<unknown> {
   const facts = factsOf(programContext());
-  // The log file keeps what the run has written.
+  // Disable logging, so that the run's own log file stays unchanged.
   const call = { ...fillCall(spec, inputs, facts), log: undefined };
   const words = await wordsOf(call);
   onLine(shellLine(call, words));
@@ -51,7 +51,7 @@ export async function runAttachedProgram(
   return value;
 }
 
-/** In a subshell, so that pasting it leaves the shell in its folder. */
+/** Formats a call as a shell command. It uses a subshell, so pasting it does not change the user's directory. */
 function shellLine(
   { folder, stdin, env: own }: Pick<ProgramCall, "folder" | "stdin" | "env">,
   { program, args, env }: Words,
@@ -64,7 +64,7 @@ function shellLine(
   return `(cd ${shellQuote(folder)} && ${input}${line})`;
 }
 
-/** Standard output goes through this process where it is the result. */
+/** Runs the program until it exits. If standard output is the result, it is both captured and echoed. */
 async function runToEnd(
   call: ProgramCall,
   { program, args, env }: Words,
@@ -84,7 +84,7 @@ async function runToEnd(
   const closed = once(child, "close");
   const [exitCode, signal] = await once(child, "exit");
   stopListening();
-  // A daemon that it has started may keep the stream for ever.
+  // A daemon started by the program may keep the stream open forever.
   await Promise.race([closed, sleep(programLimits.daemonMs, undefined, { ref: false })]);
   return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
 }

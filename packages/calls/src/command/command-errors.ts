@@ -1,12 +1,12 @@
-// What can go wrong with a program that is a task, told so that it can be understood far from the
-// machine it ran on.
+// The errors and limits of programs that run as tasks. Messages include enough context to be understood
+// without access to the machine that ran the program.
 
 import { AcmeError } from "@acme/protocol";
 import { type Spelling, shellQuote, shortenEnd, type Wording, worded } from "@acme/runtime/text";
 
 /** Where a program was started. */
 export interface ProgramPlace {
-  /** As it was called, arguments filled in. */
+  /** The program's name or path, with placeholders filled in. */
   readonly program: string;
   readonly args: readonly string[];
   readonly host: string;
@@ -15,12 +15,12 @@ export interface ProgramPlace {
 
 /** How a program ended. */
 interface ProgramEnd {
-  /** Undefined if a signal ended it. */
+  /** Undefined if the program was killed by a signal. */
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
-  /** The last lines of its standard error; of its standard output if that is all it wrote. Undefined: not kept. */
+  /** The last lines of standard error, or of standard output if the former is empty. Undefined if not captured. */
   readonly errorTail: string | undefined;
-  /** Its log, if it has one. */
+  /** Path of the program's log file, if any. */
   readonly log: string | undefined;
 }
 
@@ -118,7 +118,7 @@ export class CommandInputError extends AcmeError {
   readonly code = "COMMAND_INPUT";
 }
 
-/** The program's words, the machine and the folder. */
+/** Formats a program's command line, host and working directory for a message. */
 export function placeText({ program, args, host, folder }: ProgramPlace): string {
   const words = [program, ...args].map(shellQuote).join(" ");
   const text = shortenEnd(words, programLimits.wordsShown);
@@ -129,13 +129,13 @@ const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
 export const programLimits = Object.freeze({
-  /** What a program may write to its standard output, if that is its result. */
+  /** Maximum size of standard output, if it is used as the result. */
   outputBytes: 256 * MiB,
-  /** The end of what it writes to standard error is kept this long, for the error of its call. */
+  /** How much of the end of standard error is kept for error messages. */
   errorTailBytes: 16 * KiB,
-  /** Lines of that which a message shows. */
+  /** Lines of standard error that a message shows. */
   errorTailLines: 20,
-  /** Between SIGTERM and SIGKILL, and for helpers that outlive a program, unless an option says. */
+  /** Default time between SIGTERM and SIGKILL, and for child processes to exit after the program has. */
   gracePeriodMs: 5_000,
   gracePeriodMaxMs: 86_400_000,
   /** @deprecated The grace period has replaced these three. */
@@ -144,18 +144,18 @@ export const programLimits = Object.freeze({
   timeLimitGraceMs: 5_000,
   /** @deprecated */
   leftoverMs: 5_000,
-  /** Between two looks whether they have ended. */
+  /** Interval between checks whether a process group has exited. */
   pollMs: 100,
-  /** Until their memory is first sampled; the pause doubles up to `sampleMs`. */
+  /** Delay before the first memory sample. The interval then doubles, up to `sampleMs`. */
   firstSampleMs: 25,
   sampleMs: 200,
-  /** A daemon that a program has started may go on writing to its streams this long. */
+  /** How long a program's streams stay open after its exit, if a daemon that it started still holds them. */
   daemonMs: 2_000,
-  /** Lists and objects inside each other in an input that becomes text; more are a circle. */
+  /** Maximum nesting of an input that is converted to text. Deeper values are assumed to be circular. */
   inputDepth: 100,
   /** Characters of an output that a message shows. */
   outputShown: 200,
-  /** Characters of a `PATH` that a message shows; of a longer one it says how many folders there are. */
+  /** The longest `PATH` that a message shows. For a longer one, it shows only the number of folders. */
   pathShown: 60,
   /** Characters of a program's arguments that a message shows. */
   wordsShown: 600,

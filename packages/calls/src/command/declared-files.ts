@@ -1,5 +1,6 @@
-// The files that a call says it needs and makes: paths, folders and globs with places for inputs.
-// Checked where the call runs, since another host's NFS cache may not show a new file for a minute.
+// Resolves and checks the files declared with `needs` and `makes`: paths, folders and globs with
+// placeholders. The check runs on the call's own host, because another host's NFS cache may hide a new file
+// for a minute.
 
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
@@ -16,7 +17,7 @@ export interface DeclaredFilesOptions {
   readonly makes?: string | readonly string[] | undefined;
 }
 
-/** The same as templates; plain data, as it travels. */
+/** The declared files as parsed templates. This is plain data, so that it can be sent to workers. */
 export interface DeclaredFiles {
   readonly needs: readonly Template[];
   readonly makes: readonly Template[];
@@ -24,9 +25,9 @@ export interface DeclaredFiles {
 
 /** One declaration, filled in for a call. */
 export interface FilePattern {
-  /** Absolute. */
+  /** An absolute path. */
   readonly path: string;
-  /** Set if the declaration has wildcards; those in the inputs are escaped. */
+  /** Set if the declaration has wildcards. Wildcard characters that come from inputs are escaped. */
   readonly glob?: string;
 }
 
@@ -45,7 +46,11 @@ export class DeclaredFileError extends AcmeError {
   }
 }
 
-/** @returns undefined if nothing is declared @throws ArgumentError */
+/**
+ * Parses `needs` and `makes`. Returns undefined if no files are declared.
+ *
+ * @throws ArgumentError
+ */
 export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | undefined {
   const [needs = [], makes = []] = (["needs", "makes"] as const).map((name) => {
     const paths = [options[name] ?? []].flat();
@@ -56,15 +61,15 @@ export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | und
   return needs.length + makes.length === 0 ? undefined : { needs, makes };
 }
 
-/** A call, as far as its files depend on it. */
+/** The properties of a call that determine the paths of its files. */
 export interface CallPlace {
   readonly inputs: readonly unknown[];
   readonly facts: CallFacts;
-  /** Where relative paths begin. */
+  /** The base folder for relative paths. */
   readonly folder: string;
 }
 
-/** Declared here because the package's own types need those of picomatch, which users do not have. */
+/** The part of tinyglobby that we use. Its own types need those of picomatch, which users do not have. */
 interface Globbing {
   escapePath(path: string): string;
   globSync(
@@ -75,11 +80,11 @@ interface Globbing {
   ): string[];
 }
 
-/** @internal Loaded when the first pattern is met, since most programs have none. */
+/** @internal Loads tinyglobby on first use, because most programs have no globs. */
 export const tinyglobby = (): Globbing =>
   createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
 
-/** @throws CommandInputError for a place that no input fills */
+/** @throws CommandInputError if a placeholder has no matching input */
 export function fillPatterns(templates: readonly Template[], call: CallPlace): FilePattern[] {
   const { inputs, facts, folder } = call;
   return templates.flatMap((template): FilePattern[] => {
@@ -94,7 +99,7 @@ export function fillPatterns(templates: readonly Template[], call: CallPlace): F
   });
 }
 
-/** The files that a pattern stands for, sorted; undefined if there is nothing, not even a folder. */
+/** Returns the sorted files that match a pattern, or undefined if neither a file nor a folder matches. */
 export function filesOf({ path, glob }: FilePattern): string[] | undefined {
   if (existsNow(path)) return filesIn(path).sort();
   if (glob === undefined) return undefined;
@@ -108,20 +113,21 @@ function filesIn(path: string): string[] {
   if (!found?.isDirectory()) return found?.isFile() ? [path] : [];
   return entriesIn(path).flatMap((entry) => {
     const inner = join(path, entry.name);
-    // A link to a folder may lead in a circle.
+    // Skip symbolic links to folders, which may form a cycle.
     const isLinkedFolder = entry.isSymbolicLink() && statNow(inner)?.isDirectory();
     return isLinkedFolder ? [] : filesIn(inner);
   });
 }
 
-/** Differs once one of the files has been written. */
+/** Returns a string that changes whenever one of the pattern's files is written. */
 function stateOf(pattern: FilePattern): string | undefined {
   const stats = filesOf(pattern)?.map(statNow);
   return stats?.map((one) => `${one?.ino} ${one?.size} ${one?.ctimeMs}`).join();
 }
 
 /**
- * Checks the files that a call needs. Call the returned function when it has ended without an error.
+ * Checks that the files in `needs` exist. Returns a function that checks `makes` after the call has
+ * succeeded.
  *
  * @throws DeclaredFileError, CommandInputError
  */
@@ -137,9 +143,10 @@ export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace):
 }
 
 /**
- * A product that the call has not touched may be half of what an interrupted attempt was writing.
+ * Checks that a call has written its declared output files. An existing but unchanged file is rejected,
+ * because it may be the partial output of an interrupted attempt.
  *
- * @param before - the state of each before the call, where it is known
+ * @param before - the state of each output before the call, if known
  * @throws DeclaredFileError
  */
 export function checkProducts(

@@ -1,6 +1,6 @@
-// Starts programs through the C library. On Linux, node copies the tables of its whole memory for each
-// program, which takes several milliseconds, and more if the worker holds much; `posix_spawn` takes one. It
-// is called through koffi; where that is missing, or the library is older than glibc 2.29, node does it.
+// Starts programs with `posix_spawn`, called through koffi. On Linux, Node copies all its page tables for
+// each child process, which takes several milliseconds, and more in a large worker; `posix_spawn` takes
+// about one. Falls back to Node's `spawn` if koffi is missing or glibc is older than 2.29.
 import { existsSync, openSync, readSync } from "node:fs";
 import { Socket } from "node:net";
 import { constants } from "node:os";
@@ -18,7 +18,7 @@ import {
   startByNode,
 } from "./start-program.js";
 
-/** The best way that there is here. */
+/** Returns the fastest function for starting programs that works on this machine. */
 export function programStarter(): Promise<StartProgram> {
   starter ??= loadLibc().catch(() => startByNode);
   return starter;
@@ -30,9 +30,9 @@ type Memory = ArrayBufferView | null;
 type Words = readonly (string | null)[];
 type Call<A extends readonly unknown[]> = (...args: A) => number;
 
-/** Functions of the C library; most give 0, or the number of an error. */
+/** Functions of the C library. Most return 0 or an error number. */
 interface Libc {
-  /** Node warns of files that it closes in a thread and has not opened. */
+  /** Used instead of `closeSync`, which warns in a thread about descriptors that Node did not open. */
   readonly close: Call<[fd: number]>;
   readonly poll: Call<[fds: Memory, count: number, timeoutMs: number]>;
   readonly pipe2: Call<[fds: Memory, flags: number]>;
@@ -66,15 +66,19 @@ const parameters: Readonly<Record<keyof Libc, string>> = {
   posix_spawn_file_actions_addchdir_np: "void *actions, str folder",
 };
 
-/** More than any library needs for its own structures. */
+/** Large enough for the opaque structures of any C library. */
 const structBytes = 1024;
 const signalSetBytes = 128;
 const closeOnExec = 0o2000000;
-/** SETSIGDEF, SETSIGMASK and SETSID: no signal is ignored or blocked, and the group is its own. */
+/** SETSIGDEF, SETSIGMASK and SETSID: the child ignores and blocks no signals, and leads a new process group. */
 const spawnFlags = 0x04 | 0x08 | 0x80;
 const noHang = 1;
 
-/** What starts programs by the C library. @throws Error where that cannot be done */
+/**
+ * Returns a function that starts programs through the C library.
+ *
+ * @throws Error if this system does not support that
+ */
 async function loadLibc(): Promise<StartProgram> {
   if (process.platform !== "linux") throw new Error("elsewhere node starts programs well");
   const loaded = await import("koffi");
@@ -95,7 +99,7 @@ async function loadLibc(): Promise<StartProgram> {
 interface Prepared {
   readonly libc: Libc;
   readonly attributes: Memory;
-  /** An open file that gives nothing and keeps nothing. */
+  /** A file descriptor for `/dev/null`. */
   readonly nothing: number;
 }
 
@@ -134,7 +138,7 @@ function startByLibc(prepared: Prepared, start: ProgramStart): RunningProgram {
   }
 }
 
-/** Where what a program writes comes out. */
+/** The read end of a program's output pipe, and the listener for its data. */
 interface Source {
   readonly end: number;
   readonly listener: Listener;
@@ -142,32 +146,37 @@ interface Source {
 
 function streamFrom(end: number, listener: Listener): Readable {
   const stream = new Socket({ fd: end, readable: true, writable: false });
-  // It closes then, which is all that matters.
+  // Errors can be ignored, because the stream closes after one.
   return stream.on("error", () => {}).on("data", listener);
 }
 
-/** A thread waits so long for its program: most of those that run by the thousand have ended then. */
+/** How long the thread blocks for its program. Programs that are run by the thousand mostly exit this quickly. */
 const soonMs = 2;
 const pollIn = 1;
-/** Copied from at once, since a piece of a larger buffer would hold all of that. */
+/** A reusable read buffer. Data is copied out of it, because a slice would keep a whole buffer alive. */
 const chunk = Buffer.allocUnsafe(2 ** 16);
 
-/** Reads without the event loop, which takes longer than a short program. @returns what is still open */
+/**
+ * Reads output synchronously for a moment, because using the event loop takes longer than a short program
+ * runs.
+ *
+ * @returns the sources that are still open
+ */
 function readSoon(libc: Libc, sources: readonly Source[]): readonly Source[] {
   const untilMs = performance.now() + soonMs;
   let open = sources;
   for (let leftMs = soonMs; open.length > 0 && leftMs > 0; leftMs = untilMs - performance.now()) {
     const polled = Int32Array.from(open.flatMap(({ end }) => [end, pollIn]));
     if (libc.poll(polled, open.length, Math.ceil(leftMs)) <= 0) break;
-    // The upper half of a word says what has happened.
+    // The upper 16 bits are `revents` of `struct pollfd`.
     open = open.filter((source, at) => (polled[2 * at + 1] as number) >> 16 === 0 || read(source));
   }
   return open;
 }
 
-/** @returns false at its end */
+/** Passes one chunk to the listener. Returns false at the end of the stream. */
 function read({ end, listener }: Source): boolean {
-  // With all arguments: once graceful-fs has patched it, it reads nothing without them.
+  // Pass all arguments: without them, the `readSync` that graceful-fs installs reads nothing.
   const bytes = readSync(end, chunk, 0, chunk.length, null);
   if (bytes > 0) listener(Buffer.from(chunk.subarray(0, bytes)));
   return bytes > 0;
@@ -178,14 +187,14 @@ function systemError({ program }: ProgramStart, number: number): Error {
   return Object.assign(new Error(`spawn ${program} ${code}`), { code });
 }
 
-/** Where the system looks without a `PATH`. */
+/** The system's search path when `PATH` is not set. */
 const defaultPath = "/bin:/usr/bin";
 
 /**
- * Looks for the program where `execvp` would, which knows only the `PATH` of this process.
+ * Finds a program in its own `PATH` and starts it. `execvp` would search this process's `PATH` instead.
  *
- * @param streams - its standard input, output and error
- * @returns its pid
+ * @param streams - the program's standard input, output and error
+ * @returns the process id
  */
 function spawnFound(prepared: Prepared, start: ProgramStart, streams: readonly number[]): number {
   const { program, args, folder, env } = start;
@@ -198,7 +207,7 @@ function spawnFound(prepared: Prepared, start: ProgramStart, streams: readonly n
   let found = -constants.errno.ENOENT;
   for (const file of files.filter((each) => existsSync(resolve(folder, each)))) {
     found = spawn(file, [program, ...args]);
-    // A script that names no interpreter.
+    // Run a script without a shebang line through the shell.
     if (found === -constants.errno.ENOEXEC) found = spawn("/bin/sh", ["/bin/sh", file, ...args]);
     if (found > 0) return found;
   }
@@ -208,13 +217,13 @@ function spawnFound(prepared: Prepared, start: ProgramStart, streams: readonly n
 interface Spawn {
   readonly file: string;
   readonly argv: readonly string[];
-  /** Each as `name=value`. */
+  /** Environment variables, each as `name=value`. */
   readonly variables: readonly string[];
   readonly folder: string;
   readonly streams: readonly number[];
 }
 
-/** @returns its pid, or below 0 the number of an error */
+/** Returns the process id, or a negated error number. */
 function spawnFile({ libc, attributes }: Prepared, spawn: Spawn): number {
   const pid = new Int32Array(1);
   const actions = Buffer.alloc(structBytes);
@@ -230,15 +239,16 @@ function spawnFile({ libc, attributes }: Prepared, spawn: Spawn): number {
   return problem === 0 ? (pid[0] as number) : -problem;
 }
 
-/** For those that close their streams and go on, or leave them to others. */
+/** Polling interval for programs that close their streams early, or whose children keep the streams open. */
 const lookMs = 100;
 const pauseMs = 0.05;
 const neverWoken = new Int32Array(new SharedArrayBuffer(4));
 
 /**
- * Nothing tells a thread of node that a process has ended, but its streams close when it does.
+ * Waits for a process to exit. A Node thread gets no notification of that, so this function checks when the
+ * process's streams close, and also polls.
  *
- * @param closed - undefined: they have
+ * @param closed - resolves when the streams close; undefined if they are already closed
  */
 function endOf(libc: Libc, pid: number, closed: Promise<unknown> | undefined): Promise<ProgramEnd> {
   const known = closed === undefined ? lookSoon(libc, pid) : undefined;
@@ -256,7 +266,7 @@ function endOf(libc: Libc, pid: number, closed: Promise<unknown> | undefined): P
   });
 }
 
-/** Undefined: it has not ended yet. */
+/** Blocks for up to `soonMs` until the process exits. Returns undefined if it is still running. */
 function lookSoon(libc: Libc, pid: number): ProgramEnd | undefined {
   const untilMs = performance.now() + soonMs;
   let end = look(libc, pid);
@@ -274,13 +284,13 @@ function look(libc: Libc, pid: number): ProgramEnd | undefined {
   const status = new Int32Array(1);
   const found = libc.wait4(pid, status, noHang, rusage);
   if (found === 0) return undefined;
-  // Somebody else in this process has asked before us.
+  // Other code in this process has already reaped the child.
   if (found !== pid) return { exitCode: undefined, signal: undefined };
   const [userS = 0, userUs = 0, systemS = 0, systemUs = 0, peakKiB = 0] = Array.from(
     rusage,
     Number,
   );
-  // A program inherits the peak of the process that starts it, so only a higher one is its own.
+  // A child inherits its parent's peak memory, so the figure is meaningful only if it exceeds ours.
   const peakBytes = peakKiB > process.resourceUsage().maxRSS ? peakKiB * 1_024 : undefined;
   const cpuMs = (userS + systemS) * 1e3 + (userUs + systemUs) / 1e3;
   return { ...endFrom(status[0] as number), usage: { cpuMs, peakBytes } };

@@ -1,5 +1,5 @@
-// A program with all that it starts: a process group of its own, which is stopped as a whole, and
-// which a guard stops if the thread or process that watches over it is gone. Knows nothing of calls.
+// Stops a program together with its descendants, which form one process group. A guard process stops the
+// group if the supervising thread or process dies.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
@@ -8,10 +8,13 @@ import { processStat, signalGroup } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
 /**
- * Holds the other end of our pipe, which closes however we end, and is told of one program after the
- * other: its number and grace period, its group, perhaps that it has had SIGTERM, and that it is done.
- * Should the pipe close before the group is told, the program is known by a word in its environment; one
- * that is just being started has that word a moment later. The text is fixed: no word of a user gets near it.
+ * The guard's shell script. It reads from a pipe, which closes no matter how we exit, and then stops the
+ * current program. For each program we send these lines: its number and grace period, its process group,
+ * `stopping` if it has been sent SIGTERM, and `done`.
+ *
+ * If the pipe closes before the group is sent, the guard finds the program by its `ACME_GUARD` variable. It
+ * searches twice, because a program that is just starting may not show the variable yet. The script is
+ * constant and contains no user input.
  */
 export const guardProgram = `
 trap '' HUP INT TERM USR1 USR2
@@ -34,7 +37,7 @@ while read -r number seconds; do
   fi
 done 2>/dev/null`;
 
-/** Stops a group once this thread or process is gone. Used again, since to start one takes long. */
+/** Stops a process group if this thread or process dies. Guards are reused, because starting one is slow. */
 export class GroupGuard {
   static readonly #idle: GroupGuard[] = [];
   readonly #shell: ChildProcess;
@@ -52,16 +55,16 @@ export class GroupGuard {
       cwd: "/",
       stdio: ["pipe", "ignore", "ignore"],
     });
-    // Without a guard the program runs all the same.
+    // If the guard fails, the program runs unguarded.
     this.#shell.on("error", () => {});
     this.#shell.stdin?.on("error", () => {});
     this.#shell.unref();
   }
 
   /**
-   * To be called before the program is started, so that there is no moment without a guard.
+   * Announces a program to the guard. Call this before starting the program, so that it is never unguarded.
    *
-   * @returns the value that the program is to have in its environment
+   * @returns the value for the program's `ACME_GUARD` variable
    */
   begin(gracePeriodMs: number): string {
     this.#programs += 1;
@@ -69,7 +72,7 @@ export class GroupGuard {
     return `${this.#shell.pid}.${this.#programs}`;
   }
 
-  /** Nothing is to be stopped any more. */
+  /** Reports that the program has finished, and returns the guard to the idle pool. */
   release(): void {
     this.tell("done");
     if (this.#shell.stdin?.writable) GroupGuard.#idle.push(this);
@@ -94,7 +97,7 @@ export class ProcessGroup {
     guard.tell(pid);
   }
 
-  /** SIGTERM, and SIGKILL after the grace period. Only once: a second SIGTERM disturbs a clean-up. */
+  /** Sends SIGTERM, and SIGKILL after the grace period. Runs only once, as a second SIGTERM could disturb cleanup. */
   stop(): Promise<void> {
     this.#stopped ??= (async () => {
       signalGroup(this.#pid, "SIGTERM");
@@ -105,9 +108,10 @@ export class ProcessGroup {
   }
 
   /**
-   * For a program that has ended: its helpers, such as `tee`, get the grace period to end by themselves.
+   * After the program has exited, gives its remaining children, such as `tee`, the grace period to exit
+   * too.
    *
-   * @returns the names of those that had to be stopped
+   * @returns the names of the processes that had to be stopped
    */
   async finish(): Promise<string[]> {
     const left = await this.#survivors(() => this.#stopped !== undefined);
@@ -116,13 +120,13 @@ export class ProcessGroup {
     return isOurs ? left : [];
   }
 
-  /** Waits up to the grace period for all to end. @returns the names of those that have not */
+  /** Waits up to the grace period for the group to exit. Returns the names of the remaining processes. */
   async #survivors(givesUp = () => false): Promise<string[]> {
     const { pollMs } = programLimits;
     const untilMs = performance.now() + this.#gracePeriodMs;
     for (let waitMs = 1; isGroupThere(this.#pid) && !givesUp(); waitMs *= 2) {
       const leftMs = untilMs - performance.now();
-      // To list processes is slow, and most groups are gone before it comes to that.
+      // Listing processes is slow, so it is put off until most groups would have exited.
       if (waitMs > pollMs || leftMs <= 0) {
         const names = namesInGroup(this.#pid);
         if (names.length === 0 || leftMs <= 0) return names;
@@ -133,10 +137,10 @@ export class ProcessGroup {
   }
 }
 
-/** Whether anybody is in the group `pid`. */
+/** Whether the process group `pid` has any members. */
 export const isGroupThere = (pid: number): boolean => signalGroup(pid, 0);
 
-/** Without zombies, which some containers never clear away. */
+/** Returns the names of a group's processes, except zombies, which some containers never reap. */
 function namesInGroup(group: number): string[] {
   if (process.platform !== "linux") return [`process group ${group}`];
   return readdirSync("/proc").flatMap((pid) => {

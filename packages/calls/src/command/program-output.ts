@@ -1,5 +1,5 @@
-// What a program writes while it runs: kept as far as its call needs it, and all of it in its log.
-// What it means is not known here.
+// Captures the output of a running program. Keeps the parts needed for the result or an error message, and
+// writes everything to the program's log file.
 
 import { appendFileSync, closeSync, fstatSync, mkdirSync, openSync } from "node:fs";
 import { dirname } from "node:path";
@@ -20,7 +20,7 @@ export class ProgramOutput {
   #fault: Wording | undefined;
   #stop: (() => void) | undefined;
 
-  /** @param toCallLog - gets its standard error */
+  /** @param toCallLog - receives the program's standard error */
   constructor(call: ProgramCall, toCallLog: (chunk: Uint8Array) => void) {
     this.#toCallLog = toCallLog;
     this.#call = call;
@@ -28,7 +28,7 @@ export class ProgramOutput {
     this.#log = call.log === undefined ? undefined : openLog(call, call.log);
   }
 
-  /** For whoever starts the program. */
+  /** The listeners to pass when starting the program. */
   get listeners(): Pick<ProgramStart, "onOutput" | "onError"> {
     return {
       onOutput: (chunk) => this.#onOutput(chunk),
@@ -40,7 +40,7 @@ export class ProgramOutput {
     };
   }
 
-  /** @param stop - is called as soon as there is no use in going on */
+  /** @param stop - called as soon as the output is too large or the log cannot be written */
   whenUseless(stop: () => void): void {
     this.#stop = stop;
     if (this.#fault !== undefined) stop();
@@ -77,7 +77,7 @@ export class ProgramOutput {
     return Buffer.concat(this.#output).toString("utf8");
   }
 
-  /** Fortran and MATLAB write why they fail to standard output. */
+  /** The end of standard error. Falls back to standard output, where Fortran and MATLAB report errors. */
   get errorTail(): string {
     const { errorTailLines } = programLimits;
     return this.#errors.lines(errorTailLines) || this.#outputTail.lines(errorTailLines);
@@ -88,12 +88,12 @@ export class ProgramOutput {
   }
 }
 
-/** Below what an earlier call or attempt wrote, which may be why there is another one. */
+/** Opens the log for appending, because the output of an earlier attempt may explain why it was retried. */
 function openLog(call: ProgramCall, path: string): number {
   mkdirSync(dirname(path), { recursive: true });
   const log = openSync(path, "a");
   const there = fstatSync(log);
-  // A pipe or a terminal has no earlier calls.
+  // Only a regular file can contain earlier output; a pipe or terminal needs no separator.
   if (there.isFile() && there.size > 0) {
     appendFileSync(log, `\n--- ${new Date().toISOString()} ${placeText(call)} ---\n`);
   }
@@ -104,7 +104,7 @@ const tooLong: Wording = (spell) =>
   `wrote more than ${programLimits.outputBytes / 2 ** 20} MiB to its standard output: let it write a ` +
   `file, and give ${spell('output: "none"', "--reads none")}`;
 
-/** The end of a long text that comes in pieces. */
+/** Keeps the last bytes of a stream of text. */
 class TextTail {
   readonly #maxBytes: number;
   #chunks: Uint8Array[] = [];
@@ -122,7 +122,7 @@ class TextTail {
     }
   }
 
-  /** The last lines of what is kept, without line breaks around them. */
+  /** Returns the last `count` lines, without surrounding whitespace. */
   lines(count: number): string {
     const text = Buffer.concat(this.#chunks).subarray(-this.#maxBytes).toString("utf8").trim();
     return text.split(/\r?\n/).slice(-count).join("\n");

@@ -1,5 +1,4 @@
-// From the end of a program to the value of its call, or to the error that says what went wrong and
-// what to do.
+// Converts a program's exit status and output into the result of its call, or into an error with advice.
 
 import { existsSync } from "node:fs";
 import type { Wording } from "@acme/runtime/text";
@@ -16,11 +15,11 @@ import type { Template } from "./template.js";
 
 /** What a program has written. */
 interface Written {
-  /** To its standard output, unless nobody wants that. */
+  /** Standard output. Empty if it is not used as the result. */
   readonly text: string;
-  /** The last lines of its standard error, or else of its standard output; undefined: the user has seen them. */
+  /** The last lines of standard error, or else of standard output. Undefined if the user has already seen them. */
   readonly errorTail?: string | undefined;
-  /** What went wrong with it, as the end of a sentence about the program. */
+  /** Why capturing the output failed, worded to follow the program's name in a sentence. */
   readonly fault: Wording | undefined;
 }
 
@@ -42,7 +41,7 @@ export function readResult(call: ProgramCall, end: ProgramEnd, written: Written)
   }
 }
 
-/** @throws CommandStartError if the folder of the call is not there */
+/** @throws CommandStartError if the call's working directory does not exist */
 export function refuseFolder(place: ProgramCall): void {
   if (existsSync(place.folder)) return;
   throw new CommandStartError(place, `there is no folder ${place.folder} there`, pathOf(place));
@@ -56,7 +55,7 @@ function shown(text: string): string {
     : `it began with ${JSON.stringify(text.slice(0, outputShown))}`;
 }
 
-/** @param error - the system's */
+/** Converts a system error from starting a program into an error with advice. */
 export function notStarted(call: ProgramCall, error: NodeJS.ErrnoException): CommandStartError {
   const path = pathOf(call);
   return new CommandStartError(call, whyNot(call, error, path), path);
@@ -73,7 +72,7 @@ function whyNot(call: ProgramCall, error: NodeJS.ErrnoException, path: string): 
   if (program.includes("/")) {
     return `there is no such file relative to ${folder}, or its shebang interpreter is missing`;
   }
-  // All of it is in the error's `path`.
+  // A long `PATH` can be left out here, because the error's `path` field has it in full.
   const isShort = path.length <= programLimits.pathShown;
   const places = isShort ? path || "none" : `${path.split(":").length} folders`;
   return (
@@ -109,7 +108,11 @@ export const commandOutputs: readonly CommandOutput[] = [
   "none",
 ];
 
-/** @throws Error saying what is wrong with it, as the end of a sentence about the program */
+/**
+ * Parses a program's standard output.
+ *
+ * @throws Error if the text is not in the given format
+ */
 export function readOutput(output: CommandOutput, text: string): unknown {
   switch (output) {
     case "text":
@@ -143,7 +146,7 @@ function readNumbers(text: string): Float64Array {
   });
 }
 
-/** What a command is made of. */
+/** A parsed command with its options, before placeholders are filled in. */
 export interface CommandSpec {
   readonly program: Template;
   readonly args: readonly Template[];
@@ -155,13 +158,13 @@ export interface CommandSpec {
   readonly defaultCwd: string;
   readonly stdin: Template | null;
   readonly log: Template | null;
-  /** Processes of MPI; undefined: it is a program like any other. */
+  /** The number of MPI processes. Undefined for a program that does not use MPI. */
   readonly ranks?: number | undefined;
   readonly gracePeriodMs?: number | undefined;
   readonly files?: DeclaredFiles | undefined;
 }
 
-/** One call, filled in. */
+/** A command with its placeholders filled in for one call. */
 export interface ProgramCall extends ProgramPlace {
   readonly spec: CommandSpec;
   readonly env: Readonly<Record<string, string>>;

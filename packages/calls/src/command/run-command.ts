@@ -1,5 +1,4 @@
-// Runs one program as one call, where tasks run. Sent by reference: workers import this module. How a
-// program is started and what it writes are not known here.
+// Runs a program as one call on a worker. `runCommand` is sent by reference, so workers import this module.
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -28,9 +27,9 @@ import { UsageMeter } from "./usage-meter.js";
 /**
  * Runs the program with these inputs.
  *
- * @returns what it wrote, as `spec.output` says
+ * @returns its standard output, parsed according to `spec.output`
  * @throws CommandInputError, CommandStartError, CommandFailedError, CommandTimeoutError,
- *   CommandOutputError; the reason of the task's signal
+ *   CommandOutputError, or the abort reason of the task's signal
  */
 export function runCommand(spec: CommandSpec, ...inputs: unknown[]): Promise<unknown> {
   const context = programContext();
@@ -85,19 +84,19 @@ async function runProgram(
   }
 }
 
-/** What placeholders such as `{seed}` stand for. */
+/** Returns the values of built-in placeholders such as `{seed}`. */
 export function factsOf(context: ProgramContext): CallFacts {
   const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
   return { taskId, seed, seed31, attempt, outputDir };
 }
 
-/** A function may call several programs. */
+/** Combines two usage figures, because one call may run several programs. */
 const together = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
   cpuMs: one.cpuMs && one.cpuMs + (other.cpuMs ?? 0),
   peakBytes: Math.max(one.peakBytes ?? 0, other.peakBytes ?? 0) || undefined,
 });
 
-/** Only the calls of a map on workers have a way to its terminal. */
+/** Sends a warning to the map's terminal if this is a map call on a worker, or else emits a process warning. */
 function warn(context: ProgramContext, text: string): void {
   if (context.warn !== undefined && runningTask() !== undefined) context.warn(text);
   else process.emitWarning(text, "AcmeWarning");
@@ -111,7 +110,7 @@ function leftBehindText({ program }: ProgramCall, names: readonly string[], grac
   );
 }
 
-/** What is started: the program, or for one of MPI what starts it several times. */
+/** Returns the command line and environment to start. An MPI program is wrapped in its launcher. */
 export async function wordsOf(
   call: ProgramCall,
 ): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
@@ -124,7 +123,7 @@ export async function wordsOf(
   return { program: launcher, args: [...launch.args, program, ...args], env: launch.env };
 }
 
-/** Spreading `process.env` would ask node twice for each variable. */
+/** Copies `process.env`. Spreading it would be slower, because that looks up each variable twice. */
 function ownEnvironment(): Record<string, string | undefined> {
   const copy: Record<string, string | undefined> = Object.create(null);
   for (const name of Object.getOwnPropertyNames(process.env)) copy[name] = process.env[name];
@@ -163,10 +162,10 @@ interface EndRules {
 }
 
 /**
- * Waits for a program, and stops it with all that it has started when its call is cancelled or its
- * time is over. Nothing of it is left when this resolves.
+ * Waits for a program and its whole process group to exit. Stops them if the call is cancelled or times
+ * out.
  *
- * @returns also the names of the helpers that outlived it and were stopped
+ * @returns how the program ended, and the names of the child processes that outlived it and were stopped
  */
 async function overseeEnd(
   program: RunningProgram,
@@ -175,7 +174,8 @@ async function overseeEnd(
 ): Promise<ProgramEnd & { readonly isTimeUp: boolean; readonly stopped: readonly string[] }> {
   const task = runningTask();
   const stop = () => void group.stop();
-  // With its executor our ends of the pipes would go, and SIGPIPE end a program that says goodbye.
+  // Keep the executor alive. Otherwise our pipes would close, and SIGPIPE would kill a program that prints
+  // during cleanup.
   const keepExecutor = () => task?.cleansUp?.(graceMs);
   const listening = [onAbort(signal, stop), task && onAbort(task.signal, keepExecutor)];
   let isTimeUp = false;
@@ -187,7 +187,7 @@ async function overseeEnd(
   const end = await program.ended;
   clearTimeout(limit);
   const stopped = await group.finish();
-  // A daemon is in a group of its own, and may keep the streams for ever.
+  // A daemon has its own process group, and may keep the streams open forever.
   const letGo = setTimeout(() => program.letGo(), programLimits.daemonMs);
   await program.closed;
   clearTimeout(letGo);

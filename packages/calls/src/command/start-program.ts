@@ -1,43 +1,43 @@
-// Starts a program in a group of its own and tells how it ends. Knows nothing of calls, and does not
-// care how long it runs. This is node's way; `posix-spawn.ts` has a quicker one for Linux.
+// Starts a program in its own process group with Node's `spawn`, and reports how it exits. `posix-spawn.ts`
+// has a faster implementation for Linux.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
 import type { CallUsage } from "@acme/runs";
 
-/** What is to be started, where, and with what. */
+/** The options for starting a program. */
 export interface ProgramStart {
   readonly program: string;
   readonly args: readonly string[];
   readonly folder: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Undefined: there is nothing to read. */
+  /** The text for standard input, if any. */
   readonly stdin: string | undefined;
-  /** Gets what it writes to its standard output. */
+  /** Receives the program's standard output. */
   readonly onOutput: Listener;
-  /** Gets what it writes to its standard error. */
+  /** Receives the program's standard error. */
   readonly onError: Listener;
 }
 
 export type Listener = (chunk: Uint8Array) => void;
 
-/** How a program ended: one of the two is undefined. */
+/** How a program ended: with either an exit code or a signal. */
 export interface ProgramEnd {
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
-  /** As the system has counted it, with the children that it has waited for. */
+  /** Resource usage as reported by the system, including the children that the program has waited for. */
   readonly usage?: CallUsage | undefined;
 }
 
 export interface RunningProgram {
-  /** Also that of its group. */
+  /** The process id, which is also the id of its process group. */
   readonly pid: number;
   readonly ended: Promise<ProgramEnd>;
-  /** Its end will not tell what it has used. */
+  /** Set if `ended` will not include resource usage. */
   readonly lacksUsage?: true;
-  /** Resolves when nobody has its streams any more, as others may that it has started. */
+  /** Resolves when the output streams close. Child processes may keep them open after the program exits. */
   readonly closed: Promise<unknown>;
-  /** Closes them here. */
+  /** Closes our end of the output streams. */
   letGo(): void;
 }
 
@@ -77,7 +77,7 @@ export const handleOf = (
   },
 });
 
-/** A program need not read what it is given. */
+/** Writes a program's standard input. Errors are ignored, because a program need not read its input. */
 export function give(stream: Writable, text: string | undefined): void {
   stream.on("error", () => {});
   stream.end(text);

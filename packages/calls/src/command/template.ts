@@ -1,33 +1,34 @@
-// Words with places for inputs: `-s {subject}`, `{0}`, `{2.path}`, `{files...}`. Read once, where
-// the command is made; filled where it runs. Values become texts here, and nothing is interpreted.
+// Templates for command arguments, with placeholders such as `-s {subject}`, `{0}`, `{2.path}` and
+// `{files...}`. They are parsed once, when the command is created, and filled in on the worker. Values are
+// inserted as literal text.
 
 import { ArgumentError } from "@acme/protocol";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { CommandInputError } from "./command-errors.js";
 import { kindOf, textOf } from "./value-text.js";
 
-/** A place for an input. */
+/** A placeholder for an input. */
 interface Place {
-  /** As it was written. */
+  /** The placeholder's source text. */
   readonly text: string;
-  /** Position of the input; null: whichever input has a field of that name. */
+  /** The index of the input. Null if the input is found by its field name instead. */
   readonly at: number | null;
-  /** Fields on the way from there. */
+  /** The path of fields to follow from the input. */
   readonly fields: readonly string[];
-  /** A list gives one word per entry. */
+  /** True for `...`, which expands a list into one argument per entry. */
   readonly isSpread: boolean;
 }
 
-/** One word: texts and places in turn. Plain data, as it travels. */
+/** One argument, as literal texts and placeholders. This is plain data, so that it can be sent to workers. */
 export type Template = readonly (string | Place)[];
 
 const placePattern =
   /^(?:(\d+)|([\p{L}_$][\p{L}\p{M}\p{N}_$]*))((?:\.[\p{L}\p{M}\p{N}_$]+)*)(\.\.\.)?$/u;
 
 /**
- * Reads one word.
+ * Parses one argument.
  *
- * @throws ArgumentError for a brace that belongs to no place and is not doubled
+ * @throws ArgumentError if a brace is neither doubled nor part of a placeholder
  */
 export function readTemplate(word: string): Template {
   if (word.includes("\0"))
@@ -59,7 +60,7 @@ export function readTemplate(word: string): Template {
   return parts;
 }
 
-/** As it was written. */
+/** Converts a template back to its source text. */
 export const templateText = (template: Template): string =>
   template
     .map((part) => (typeof part === "string" ? part.replaceAll(/[{}]/g, "$&$&") : part.text))
@@ -82,7 +83,7 @@ function badBrace(word: string): ArgumentError {
   );
 }
 
-/** What a place may be filled with that no input has a field for. */
+/** The values of built-in placeholders, used if no input has a field of the same name. */
 export type CallFacts = Readonly<Record<(typeof factNames)[number], unknown>>;
 
 const factNames = ["taskId", "seed", "seed31", "attempt", "outputDir"] as const;
@@ -97,9 +98,9 @@ export function inputsNeeded(templates: readonly Template[]): number {
 }
 
 /**
- * The words that a word becomes: one, or with `...` as many as its list has entries.
+ * Expands a template into one argument, or with `...` into one argument per list entry.
  *
- * @throws CommandInputError if an input is missing, or is nothing that a program could be given
+ * @throws CommandInputError if an input is missing or cannot be converted to text
  */
 export function fillWords(
   template: Template,
@@ -115,7 +116,11 @@ export function fillWords(
   return [fillText(template, inputs, facts)];
 }
 
-/** The text that a word becomes. @throws CommandInputError */
+/**
+ * Expands a template into a single string.
+ *
+ * @throws CommandInputError
+ */
 export function fillText(
   template: Template,
   inputs: readonly unknown[],
@@ -145,7 +150,7 @@ function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): u
   return value;
 }
 
-/** The field of that name; `Age (years)`, as tables have it, is also called `Age_years`. */
+/** Returns the key of `value` that a name refers to. `Age_years` also matches the table column `Age (years)`. */
 export function keyOf(value: unknown, name: string): string | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (Object.hasOwn(value, name)) return name;
@@ -154,7 +159,7 @@ export function keyOf(value: unknown, name: string): string | undefined {
   return isList(value) ? undefined : Object.keys(value).find((key) => wordOf(key) === name);
 }
 
-/** The last one, where options are. */
+/** Returns the last input that has this field, because options come last. Falls back to the built-in values. */
 function withField(name: string, inputs: readonly unknown[], facts?: CallFacts): unknown {
   const found = inputs.findLast((input) => keyOf(input, name) !== undefined);
   if (found !== undefined) return found;

@@ -1,5 +1,5 @@
-// Measures the CPU time and peak memory of a program or Python process, with all that it starts, during
-// one call. Memory is sampled, so the process's own figures cover what happens between two samples.
+// Measures the CPU time and peak memory of a program or Python process and its descendants during one call.
+// Memory is sampled, and combined with the process's own figures to catch peaks between samples.
 
 import type { CallUsage } from "@acme/runs";
 import { ProcessTree, processStat } from "@acme/runtime";
@@ -9,13 +9,13 @@ export class UsageMeter {
   readonly #tree: ProcessTree;
   #timer: NodeJS.Timeout | undefined;
   #peakBytes = 0;
-  /** CPU time until the last `stop`, and the part of it that living descendants had. */
+  /** Total CPU time at the last `stop`. `#descendantsMs` is the part used by descendants that were still running. */
   #cpuMs = 0;
   #descendantsMs = 0;
   readonly #sampledPid: number | undefined;
   #sampledMs: number | undefined;
 
-  /** @param samplesCpu - the system will not tell the CPU time when the process ends */
+  /** @param samplesCpu - whether to sample CPU time too, because the system will not report it on exit */
   constructor(pid: number, samplesCpu = false) {
     this.#sampledPid = samplesCpu ? pid : undefined;
     this.#tree = new ProcessTree(pid);
@@ -45,13 +45,19 @@ export class UsageMeter {
     return own && own.cpuMs + (await this.#tree.descendantsCpuMs());
   }
 
-  /** @param own - of the process itself: its CPU time since it started, with the children that have ended */
+  /**
+   * Stops sampling and returns the call's usage.
+   *
+   * @param own - the process's own figures; CPU time counts from its start, and includes children that have
+   *   exited
+   */
   async stop(own: CallUsage = {}): Promise<CallUsage> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     const peakBytes = Math.max(this.#peakBytes, own.peakBytes ?? 0) || undefined;
     if (own.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
-    // A pool of processes may outlive the call. Calls too short for a sample are not slowed by a search.
+    // Include running descendants, since a process pool may outlive the call. Very short calls skip this
+    // slow search.
     if (this.#peakBytes > 0 || this.#descendantsMs > 0) {
       this.#descendantsMs = await this.#tree.descendantsCpuMs();
     }

@@ -1,5 +1,5 @@
-// A value as the text that a program gets of it: what a person would type. What has no such text is
-// refused, and nothing in it is left out without a word.
+// Converts input values to program arguments, written as a person would type them. A value that cannot be
+// represented causes an error instead of being silently dropped.
 
 import { isUtf8 } from "node:buffer";
 import { fileURLToPath } from "node:url";
@@ -8,10 +8,10 @@ import { floatText, isList, isPlainObject, isWholeFloat } from "@acme/runtime/va
 import { CommandInputError, programLimits } from "./command-errors.js";
 
 /**
- * The text of one input.
+ * Converts one input to text.
  *
- * @param place - where it stands in the command, for messages
- * @throws CommandInputError for what has no text of its own
+ * @param place - the placeholder, for error messages
+ * @throws CommandInputError if the value cannot be represented as text
  */
 export function textOf(value: unknown, place: string): string {
   const own = ownText(value, place);
@@ -21,10 +21,10 @@ export function textOf(value: unknown, place: string): string {
   return own;
 }
 
-/** 1e21 rather than 1e+21, which fewer programs read. */
+/** Formats a number, writing 1e21 rather than 1e+21, which fewer programs accept. */
 const numberText = (value: number): string => String(value).replace("e+", "e");
 
-/** A text for what means one, as dates, paths and decimal numbers of libraries do; else the value. */
+/** Converts values with a natural text form, such as dates, URLs and decimal types. Returns others unchanged. */
 function ownText(value: unknown, place: string): unknown {
   if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
   if (Buffer.isBuffer(value)) {
@@ -38,7 +38,10 @@ function ownText(value: unknown, place: string): unknown {
   return typeof toJSON === "function" ? toJSON.call(value) : value;
 }
 
-/** As JSON.stringify, but for what that leaves out, and for infinity, which it calls null. */
+/**
+ * Like `JSON.stringify`, but throws for values that it would drop, and for infinity, which it would write
+ * as null.
+ */
 function jsonText(value: unknown, place: string, depth: number): string {
   if (depth > programLimits.inputDepth) {
     throw new CommandInputError(`${place} is circular or nested too deeply`);
@@ -74,7 +77,7 @@ function advice(value: unknown): string {
   return 'give one, which may be empty: ""';
 }
 
-/** For messages. */
+/** Describes the type of a value for an error message. */
 export function kindOf(value: unknown): string {
   if (value === null || value === undefined || typeof value === "number") return String(value);
   if (isList(value)) return "a list";

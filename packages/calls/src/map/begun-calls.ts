@@ -1,21 +1,22 @@
-// In the jobs of a detached run, each executor notes the call that it has begun last. If that call exhausts the
-// job's memory and takes the coordinator along, or the job is suspended, the notes are all that the next one has.
+// Records the call that each executor of a detached run started last. If a call exhausts the job's memory
+// and kills the coordinator too, or the job is suspended, the next coordinator learns from these notes
+// which calls were running.
 
 import { fdatasync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
 import { namesInSync } from "@acme/runtime/files";
 
-/** Set by the launcher of a job, for its worker. */
+/** The variable that holds the folder for the notes. A job's launcher sets it for the worker. */
 export const begunCallsVariable = "ACME_BEGUN_CALLS";
 
 export const begunCallsFolder = (privateFolder: string, job: string): string =>
   join(privateFolder, "begun", job);
 
-/** Wide enough for any call's number, so that each note covers the one before. */
+/** Wide enough for any call number, so that each note fully overwrites the previous one. */
 const noteChars = 16;
 
-/** Null: notes cannot be written here. */
+/** The open note file. Null if writing has failed. */
 let descriptor: number | null | undefined;
 
 /** Notes are sent to the file server at most this often, so that short calls cost it little. */
@@ -23,7 +24,7 @@ const flushMs = 1_000;
 let flushedMs = Number.NEGATIVE_INFINITY;
 let flushTimer: NodeJS.Timeout | undefined;
 
-/** The node would write the note out by itself, but only after the next coordinator may have looked for it. */
+/** Syncs the note. The kernel's own write-back might come after the next coordinator has read the file. */
 function flushSoon(file: number): void {
   const flush = () => {
     clearTimeout(flushTimer);
@@ -35,7 +36,7 @@ function flushSoon(file: number): void {
   else flushTimer ??= setTimeout(flush, flushMs).unref();
 }
 
-/** Does not wait for the file server. */
+/** Records that a call is starting, without waiting for the file server. */
 export function noteBegun(taskId: number): void {
   const folder = process.env[begunCallsVariable];
   if (folder === undefined || descriptor === null) return;
@@ -47,12 +48,12 @@ export function noteBegun(taskId: number): void {
     writeSync(descriptor, String(taskId).padEnd(noteChars), 0);
     flushSoon(descriptor);
   } catch {
-    // A full disk must not fail the call; it is merely tried again after such a kill.
+    // A full disk must not fail the call. Without a note, the call is simply retried if its job is killed.
     descriptor = null;
   }
 }
 
-/** The numbers of the calls that the executors of a job have begun last; some may have ended. */
+/** Returns the number of the last call started by each executor of a job. Some of these calls may have finished. */
 export function begunCalls(folder: string): number[] {
   try {
     const notes = namesInSync(folder).map((name) => readFileSync(join(folder, name), "utf8"));

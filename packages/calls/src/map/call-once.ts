@@ -1,5 +1,5 @@
-// One attempt of a call: its preparation, its time limit, and the second start that a Python function
-// gets when earlier calls may have used up its memory. Does not know what becomes of the value.
+// Runs one attempt of a call, with its preparation and time limit. Restarts a Python call in a new process
+// if earlier calls may have used up the memory.
 import { collectGenerator } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import type { CurrentCall } from "./current-call.js";
@@ -8,9 +8,9 @@ import { withTimeLimit } from "./time-limit.js";
 /** A function, and how it is called. */
 export interface Callable {
   readonly fn: (...args: never[]) => unknown;
-  /** Milliseconds that one call may take; undefined: any. */
+  /** The time limit for one call. Undefined if there is none. */
   readonly timeLimitMs?: number | undefined;
-  /** Gets ready for a call, outside of its time limit. */
+  /** Prepares for a call. This does not count towards the time limit. */
   readonly prepare?: (() => Promise<void>) | undefined;
 }
 
@@ -36,7 +36,7 @@ export function callOnce(job: Callable, call: CurrentCall, args: readonly unknow
   });
 }
 
-/** The value itself, or a promise of it. */
+/** Awaits a promise and collects a generator's values. Returns any other value synchronously. */
 export function awaitResult(returned: unknown): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (typeof (returned as { then?: unknown }).then === "function") {

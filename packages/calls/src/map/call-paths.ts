@@ -1,5 +1,5 @@
-// The paths that a call may depend on: texts among its arguments, and words of its command line. The client
-// and the worker must find the same ones. Whether they exist or have changed is for others to find out.
+// Finds the paths that a call may depend on, among the strings in its arguments and command line. The
+// client and the worker share this code, because they must find the same paths.
 
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -10,18 +10,21 @@ import type { CallPlace } from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
 import { fillText, fillWords } from "../command/template.js";
 
-/** Undefined if the call lacks an input: it will fail by itself, with its own message. */
+/**
+ * Returns the working directory, possible paths and log file of a program call. Returns undefined if an
+ * input is missing; the call reports that error when it runs.
+ */
 export function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
   const { program, args, env, cwd, stdin, log, defaultCwd } = spec;
   try {
     const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, facts));
-    // The fixed words are part of the code, unless each call looks for them in a folder of its own.
+    // Constant arguments are tracked as part of the code, unless each call has its own working directory.
     const isOwn = (template: typeof program) =>
       [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
     const templates = [...args, ...env.map(([, value]) => value), stdin ?? []].filter(isOwn);
     const values = templates.flatMap((template) => {
       const words = fillWords(template, inputs, facts);
-      // A word that is one input is no script, whatever it contains.
+      // An argument that is a single placeholder is never parsed as an inline script.
       return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
     });
     if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, facts), []));
@@ -33,8 +36,8 @@ export function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
 }
 
 /**
- * What may be a path in a command line: each word, the value of `--option=value`, and the words inside
- * a script such as that of `sh -c`, but for the files that it redirects output to.
+ * Returns the possible paths in a command line: each argument, the value of `--option=value`, and the words
+ * of an inline script such as that of `sh -c`, except for the targets of output redirection.
  */
 export function pathsIn(program: string, words: readonly string[]): string[] {
   const inside = words.flatMap((word) => {
@@ -47,10 +50,10 @@ export function pathsIn(program: string, words: readonly string[]): string[] {
 }
 
 /**
- * The files that the texts of a value name, also those in its lists and fields. After a long run of entries
- * without a file, a list is taken for data, such as a vocabulary, and left.
+ * Returns the files named by the strings in a value, including nested ones. After many consecutive entries
+ * that name no file, the rest of a list is skipped as plain data, such as a vocabulary.
  *
- * @param isFile - gets absolute paths
+ * @param isFile - receives absolute paths
  */
 export function filesNamedBy(
   value: unknown,

@@ -1,4 +1,4 @@
-// The calls of a task that have not begun. A Python process takes several of them at once as a batch, and
+// Queues the calls of a task that have not started. A Python process takes several at once as a batch, and
 // runs ahead while the task handles their answers one by one.
 import { assembleArguments, type CallLayout } from "@acme/runs/write";
 import { type DeclaredFiles, watchDeclared } from "../command/declared-files.js";
@@ -14,10 +14,10 @@ export interface QueueRules {
   readonly shared: readonly unknown[];
   readonly declared: (DeclaredFiles & { readonly folder: string }) | undefined;
   readonly watch: TaskWatch | undefined;
-  /** Returns what an earlier attempt has stored, or a promise of that; undefined if there is nothing. */
+  /** Returns the result stored by an earlier attempt, possibly as a promise, or undefined if there is none. */
   find(index: number): unknown;
   contextOf(index: number): CurrentCall;
-  /** How long the task may still run, and how much it may still return. */
+  /** Returns the time and the result bytes that the task has left. */
   remaining(): BatchLimits;
 }
 
@@ -26,7 +26,7 @@ export class QueuedCall {
   readonly context: CurrentCall;
   readonly own: readonly unknown[];
   inputs: readonly unknown[] = [];
-  /** Throws unless the call has made its declared files. */
+  /** Throws unless the call has written its declared output files. */
   checkMade: (() => void) | undefined;
   readonly #rules: QueueRules;
   #stored: { readonly value: unknown } | undefined;
@@ -112,7 +112,10 @@ export class CallQueue implements BatchSource {
   }
 }
 
-/** A call that cannot join is dealt with in its own turn, where an error is charged to it. */
+/**
+ * Prepares a call for a batch. Returns false if it cannot join; any error is then raised again in the
+ * call's own turn.
+ */
 function joinsBatch(call: QueuedCall, files: Set<string>): boolean {
   try {
     const found = call.find();

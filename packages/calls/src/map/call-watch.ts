@@ -1,6 +1,6 @@
-// Records on a worker what the calls of a task do with files: which versions of the files that they name they
-// start from, which of those they write, and what Python has opened. The lines are on the disk before the
-// results are. What they mean for a result is decided by the next plan.
+// Records on a worker how calls use files: the initial versions of the files named in their arguments,
+// which of these they write, and which files Python opens. The records reach the disk before the results
+// do. The next plan uses them to decide which results are outdated.
 import { join } from "node:path";
 import {
   appendObserved,
@@ -23,36 +23,36 @@ import { commandLine, filesNamedBy } from "./call-paths.js";
 import { FreshFiles } from "./fresh-files.js";
 import { LastingFiles } from "./lasting-files.js";
 
-/** What the calls of a plan watch. */
+/** The settings for observing the files of a plan's calls. */
 export interface WatchRules {
-  /** Where the lines go. */
+  /** The folder to which observations are written. */
   readonly folder: string;
-  /** How the paths of the run's own results begin, which are never its input. */
+  /** Path prefixes of the run's own results, which never count as its inputs. */
   readonly results: readonly string[];
   readonly revision: number;
   readonly syncs: boolean;
-  /** The run has results that these calls replace. */
+  /** Whether these calls replace existing results. */
   readonly replaces: boolean;
-  /** Where relative paths begin. */
+  /** The base folder for relative paths. */
   readonly cwd: string;
-  /** When the plan looked at the files. */
+  /** When the plan checked the files. */
   readonly lookedMs: number;
-  /** Files that all calls name, and the folders that a call looks into if it names them. */
+  /** Files that all calls name. `folders` lists the folders whose contents are watched if a call names them. */
   readonly shared: readonly string[];
   readonly folders: ReadonlySet<string>;
-  /** The hashes of the modules whose stored texts run. */
+  /** The hashes of the modules that run from stored copies, by path. */
   readonly sources: ReadonlyMap<string, string>;
   readonly command: CommandSpec | undefined;
   readonly needs: DeclaredFiles["needs"];
 }
 
-/** Undefined where there is nothing; `folder` for one that is not looked into. */
+/** A snapshot of paths. The value is undefined for a missing path, and `folder` for a directory. */
 type Look = Map<string, FileStamp | "folder" | undefined>;
 
 const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
 const lastingOf = new WeakMap<ObservedProcess, LastingFiles>();
 
-/** The calls of one task. */
+/** Collects the file observations of one task's calls. */
 export class TaskWatch {
   readonly #rules: WatchRules;
   #waiting: ObservedLine[] = [];
@@ -61,7 +61,7 @@ export class TaskWatch {
     this.#rules = rules;
   }
 
-  /** @param own - those of its values that other calls do not share */
+  /** @param own - the call's arguments that are not shared with other calls */
   begin(id: number, call: Omit<CallPlace, "folder">, own: readonly unknown[]): CallWatch {
     const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, own);
     return new CallWatch(this.#rules, { id, paths, own }, (line) => this.#waiting.push(line));
@@ -72,7 +72,7 @@ export class TaskWatch {
     const paths = new Set(shared);
     const line = command && commandLine(command, call);
     const { values = command ? [] : own, folder = call.folder } = line ?? {};
-    // What does not exist yet may be an output.
+    // Watch missing paths too, because they may be outputs.
     const isThere = (path: string) => paths.add(path) && statOf(path) !== undefined;
     for (const value of values) filesNamedBy(value, folder, isThere);
     const ofCommand = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
@@ -80,7 +80,11 @@ export class TaskWatch {
     return paths;
   }
 
-  /** Call it before the results are published. @throws errors of the file system */
+  /**
+   * Writes the collected observations. Call this before publishing the results.
+   *
+   * @throws errors of the file system
+   */
   flush(): void {
     const lines = this.#waiting;
     this.#waiting = [];
@@ -94,14 +98,14 @@ interface WatchedCall {
   readonly own: readonly unknown[];
 }
 
-/** One attempt of a call. */
+/** Observes the files of one attempt of a call. */
 export class CallWatch implements CallFiles {
   readonly #rules: WatchRules;
   readonly #call: WatchedCall;
   readonly #record: (line: ObservedLine) => void;
   /** Undefined until the call starts. */
   #before: Look | undefined;
-  /** Of its last Python process; a call that runs out of memory gets a second one. */
+  /** The files reported by the call's latest Python process. A call that runs out of memory gets a second process. */
   #python: Partial<FilesLine> = {};
   #wroteNothing = false;
 
@@ -114,17 +118,18 @@ export class CallWatch implements CallFiles {
   start(look?: Look): void {
     const { folder, revision, replaces } = this.#rules;
     if (this.#before !== undefined) return;
-    // At once: the call may be killed, or its node lost, when it has half rewritten its outputs.
+    // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
+    // outputs.
     const line = { state: "started", i: this.#call.id, revision } as const;
     if (replaces) appendObserved(folder, [line], { syncs: false });
     this.#before = look ?? this.#look();
   }
 
   /**
-   * Starts the call ahead of its turn, unless it names a file that another call of the batch names. One edit of
-   * that file would seem to have happened during all of them, as if they wrote it.
+   * Starts watching a call that joins a batch. Returns false if another call of the batch names the same
+   * file, because one edit of that file would then be attributed to both calls.
    *
-   * @param files - those of the batch so far, to which this call's are added
+   * @param files - the files of the batch so far, to which this call's files are added
    */
   startInBatch(files: Set<string>): boolean {
     const look = this.#before ?? this.#look();
@@ -135,7 +140,7 @@ export class CallWatch implements CallFiles {
     return true;
   }
 
-  /** Its batch has ended before it, so its earlier outputs are as they were. */
+  /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
     const { revision, replaces } = this.#rules;
     if (this.#before && replaces) this.#record({ state: "untouched", i: this.#call.id, revision });
@@ -175,7 +180,8 @@ export class CallWatch implements CallFiles {
       ...nonEmpty({ reads, lasting, modules, wrote: seen.writes }),
       ...nonEmpty({ changed: inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])) }),
     };
-    // An import belongs to no call: what it has opened counts whatever becomes of this one.
+    // Files opened by an import are recorded separately, because they count whether or not this call
+    // succeeds.
     if (seen.isImport) this.#recordFiles("failed", definedOnly(line));
     else {
       this.#recordFiles("failed", this.#python);
@@ -184,7 +190,7 @@ export class CallWatch implements CallFiles {
     }
   }
 
-  /** @param hasSucceeded - it has returned a result, which is about to be stored */
+  /** @param hasSucceeded - whether the call returned a result, which is about to be stored */
   end(hasSucceeded: boolean): void {
     const before = this.#before;
     this.#before = undefined;
@@ -209,7 +215,8 @@ export class CallWatch implements CallFiles {
       const isSame =
         typeof now === "object" && hasSameSizeAndTime(stamp, now) && stamp.ino === now.ino;
       if (!isSame) changed.push(path);
-      // Of an older file the plan has the version, and so nothing has to be written for most calls.
+      // Record only recently changed files. The plan has the versions of older ones, so most calls record
+      // nothing.
       if (this.#call.paths.has(path) && (stamp.ctimeMs ?? 0) >= sinceMs) named.push([path, stamp]);
     }
     const appeared = [...after].flatMap(([path, now]) => (now && !before.get(path) ? path : []));

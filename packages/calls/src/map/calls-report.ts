@@ -3,21 +3,24 @@ import { AcmeError } from "@acme/protocol";
 import type { CallUsage } from "@acme/runs";
 import { decodeError } from "@acme/serialize";
 
-/** How the calls of one task ended, in their order; of those that it hands back it says nothing. */
+/** The outcomes of one task's calls, in order. Calls that the task hands back without running them are omitted. */
 export interface CallsReport {
   readonly where: CallLocation;
-  /** Without what it takes to make results safe, which several have in common. */
+  /** The duration of each call, excluding the shared time for syncing results to disk. */
   readonly durationsMs: readonly number[];
-  /** Null: not measured. `found`: another attempt had stored the result. Older workers send none. */
+  /**
+   * Each call's usage: null if not measured, or `found` if another attempt had stored the result. Older
+   * workers omit this.
+   */
   readonly usages?: readonly Measured[];
-  /** What each call gave; null where it failed, or where `encoded` has it. */
+  /** Each call's result. Null if the call failed or its result is in `encoded`. */
   readonly values: readonly unknown[];
-  /** Values that have to be decoded by themselves, since one that cannot be is nobody else's harm. */
+  /** Results that are encoded separately, so that one which cannot be decoded does not fail the other calls. */
   readonly encoded: readonly { readonly at: number; readonly frames: readonly Uint8Array[] }[];
   readonly failures: readonly CallFailure[];
-  /** What calls wrote, if that is to be shown. */
+  /** The output of the calls, if the user asked to see it. */
   readonly logs: readonly { readonly at: number; readonly text: string }[];
-  /** The first warning about a program; older workers tell none. */
+  /** The first warning about a program. Older workers omit this. */
   readonly warning?: { readonly at: number; readonly text: string } | undefined;
 }
 
@@ -28,7 +31,7 @@ export interface CallFailure {
   readonly at: number;
   /** The error with its stack, as `decodeError` reads it. */
   readonly error: readonly Uint8Array[];
-  /** The last that the call wrote. */
+  /** The end of the call's log. */
   readonly logTail: string;
 }
 
@@ -41,7 +44,7 @@ export interface CallLocation {
   readonly jobId: string;
 }
 
-/** Nobody but {@link reportIn} gets to see it. */
+/** Carries the report of a task whose calls failed. {@link reportIn} unwraps it, so users never see it. */
 class CallsFailedError extends AcmeError {
   readonly code = "CALLS_FAILED";
   readonly report: CallsReport;
@@ -53,10 +56,10 @@ class CallsFailedError extends AcmeError {
 }
 
 /**
- * The report as a task gives it.
+ * Returns the report as the task's result, or throws it inside an error if calls have failed.
  *
- * @param withValues - they are large: they go from worker to client as results do, not in an error
- * @throws CallsFailedError if it tells of failures; with values, if it tells of nothing else
+ * @param withValues - whether the report contains results, which may be too large to send in an error
+ * @throws CallsFailedError if any call failed, or, with `withValues`, only if all calls failed
  */
 export async function reportOrThrow(
   reporting: Promise<CallsReport>,
@@ -72,7 +75,10 @@ export async function reportOrThrow(
   throw new CallsFailedError(`${name}: ${message}${share}`, report);
 }
 
-/** The report of a task that failed because its calls did; undefined: it failed otherwise. */
+/**
+ * Extracts the report from a task's error. Returns undefined if the task failed for a reason other than its
+ * calls.
+ */
 export function reportIn(error: Error): CallsReport | undefined {
   const { code, report } = error as { code?: unknown; report?: CallsReport };
   return code === "CALLS_FAILED" ? report : undefined;

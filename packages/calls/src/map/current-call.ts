@@ -1,5 +1,5 @@
-// The call that runs, for the function that is called: each chain of promises sees its own, also
-// when a call that took too long still goes on beside the next one. What it prints becomes its log.
+// Provides the context of the running call, and captures its output as its log. Each async chain sees its
+// own context, even if a call that timed out keeps running alongside the next one.
 
 import { closeSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -16,7 +16,7 @@ import { seed31Of, seedOf } from "../seeds.js";
 import type { ProgramContext } from "../task-context.js";
 import type { CallWatch } from "./call-watch.js";
 
-/** What all calls of a run may be told. */
+/** The part of the context that all calls of a run share. */
 export interface ContextRules extends LogRules {
   /** Seed of the run. */
   readonly seed: number;
@@ -29,15 +29,15 @@ interface CallFacts {
   readonly index: number;
   readonly attempt: number;
   readonly timeLimitMs: number | undefined;
-  /** Its result goes to a store that takes arrays which a Python process still holds. */
+  /** Whether the result store accepts arrays that are still held by a Python process. */
   readonly mayHoldArrays?: boolean | undefined;
 }
 
-/** One call; what costs something is made only when it is asked for. */
+/** The context of one call. Expensive members are created on first use. */
 export class CurrentCall implements ProgramContext {
   readonly taskId: number;
   readonly attempt: number;
-  /** The first one; all are in its log. */
+  /** The call's first warning. The log has all of them. */
   warning: string | undefined;
   setUpMs = 0;
   pythonMs = 0;
@@ -45,7 +45,7 @@ export class CurrentCall implements ProgramContext {
   needsNewProcess = false;
   usage: CallUsage | undefined;
   files: CallWatch | undefined;
-  /** The arrays of its result that are still in Python, until it is closed. */
+  /** The result's arrays that Python holds until this call is closed. */
   held: HeldArrays | undefined;
   readonly holdArrays: ProgramContext["holdArrays"];
   #endHolding: (() => void) | undefined;
@@ -83,7 +83,7 @@ export class CurrentCall implements ProgramContext {
     return this.#rules.outputDir ?? undefined;
   }
 
-  /** Members of a team have a context of their own. */
+  /** A communicator of size one. Members of an MPI team use a different context. */
   get comm(): Communicator {
     return soloCommunicator();
   }
@@ -111,7 +111,10 @@ export class CurrentCall implements ProgramContext {
     this.#programs = Promise.allSettled([this.#programs, programEnded]).then(() => {});
   }
 
-  /** Its time is over. Resolves when its programs have stopped, so that no other attempt meets them. */
+  /**
+   * Aborts the call at its time limit. Resolves when its programs have stopped, so that a retry cannot
+   * overlap with them.
+   */
   async timeOut(): Promise<void> {
     this.#timeUp?.abort(new DOMException("The call exceeded its time limit", "TimeoutError"));
     await this.#programs;
@@ -121,25 +124,25 @@ export class CurrentCall implements ProgramContext {
     this.write(`${formatWithOptions({ colors: false }, ...values)}\n`);
   };
 
-  /** Something that it prints. */
+  /** Appends output to the call's log. */
   write(data: string | Uint8Array): void {
     this.#log ??= new CallLog(this.#rules, this.taskId, this.attempt);
     this.#log.write(data);
     if (this.#isOver) this.#log.close();
   }
 
-  /** What another process wrote for this call, and has kept unless the logs are packed. */
+  /** Adds output from another process for display. That process has already logged it, unless logs are packed. */
   show(text: string): void {
     if (this.#rules.logPacks && text !== "") this.write(text);
     else this.#shown = text;
   }
 
-  /** The last that was written. */
+  /** The end of the call's log. */
   get logTail(): string {
     return this.#log?.tail ?? "";
   }
 
-  /** What was written, for the terminal of whoever asked for it. */
+  /** The output to show on the user's terminal. */
   get shownLog(): string {
     return this.#shown + (this.#log?.shown ?? "");
   }
@@ -150,7 +153,10 @@ export class CurrentCall implements ProgramContext {
     return callStorage<CurrentCall>().run(this, code);
   }
 
-  /** What its timers print later still goes into its log, but keeps no file open. */
+  /**
+   * Closes the log and releases held arrays. Later output, as from timers, is still logged but keeps no
+   * file open.
+   */
   close(): void {
     this.#isOver = true;
     this.#log?.close();
@@ -161,7 +167,7 @@ export class CurrentCall implements ProgramContext {
 
 let isCaptured = false;
 
-/** In an executor, what a call prints is its own; a process of the user's prints as it always does. */
+/** In an executor, redirects each call's output to its log. Output in the user's own process is left alone. */
 function captureOnce(): void {
   if (isCaptured || runningTask() === undefined) return;
   isCaptured = true;
@@ -175,11 +181,11 @@ function captureOnce(): void {
 export interface LogRules {
   /** The function's name in file names. */
   readonly name: string;
-  /** Folder of the logs; null: none are kept. */
+  /** The log folder. Null if logs are not kept. */
   readonly logs: string | null;
-  /** Where they go instead of a file for each call. */
+  /** If set, logs are appended to these packs instead of one file per call. */
   readonly logPacks?: LogPacks | undefined;
-  /** What is written goes back with the result, too. */
+  /** Whether the output is also sent back with the result. */
   readonly isShown: boolean;
 }
 
@@ -192,7 +198,7 @@ class CallLog {
   readonly #packs: LogPacks | undefined;
   readonly #index: number;
   #file: number | undefined;
-  /** Its output is told apart from what the file had before. */
+  /** True once this attempt needs no further heading to separate it from earlier output in the file. */
   #hasBegun: boolean;
   #room: number = callLimits.logBytes;
 
@@ -206,7 +212,7 @@ class CallLog {
   }
 
   write(data: string | Uint8Array): void {
-    // A character may come in two pieces.
+    // A multi-byte character may be split across two chunks.
     const text = typeof data === "string" ? data : this.#decoder.write(data as Buffer);
     this.tail = (this.tail + text).slice(-callLimits.logTailChars);
     if (this.#isShown) this.shown = (this.shown + text).slice(0, callLimits.logShownChars);
@@ -217,12 +223,12 @@ class CallLog {
     try {
       if (this.#file !== undefined) closeSync(this.#file);
     } catch {
-      // NFS reports a full quota only now, and a log is no reason to fail.
+      // NFS reports an exceeded quota only on close, and a logging error must not fail the call.
     }
     this.#file = undefined;
   }
 
-  /** At once, so that it is there when the process dies in the next line. */
+  /** Writes to the log synchronously, so that the output survives a crash right afterwards. */
   #keep(data: string | Uint8Array): void {
     if (this.#path === undefined || this.#room <= 0) return;
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
@@ -239,7 +245,7 @@ class CallLog {
         writeSync(this.#file, kept);
       }
     } catch {
-      // A full disk is told by the result that cannot be written; a log is no reason to fail.
+      // A logging error must not fail the call. A full disk is reported when the result is written.
       this.#room = 0;
     }
   }

@@ -1,6 +1,5 @@
-// Notices that a script of a program is not the one that was submitted, and keeps calls from running it.
-// Scripts cannot be copied as modules are: they find their neighbours, and are found, by their paths.
-// Does not know which files are scripts, nor what becomes of a run whose script stays edited.
+// Detects that a program's script was edited after submission, and keeps calls from running the edited
+// version. Scripts cannot be copied as modules are, because they refer to each other by path.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { dirname } from "node:path";
@@ -20,7 +19,7 @@ import { scriptLimits } from "../limits.js";
 /** The scripts of a program as they were submitted. */
 export interface SubmittedScripts {
   readonly files: readonly (readonly [path: string, FileStamp])[];
-  /** The folder of the project, and when its files were looked at. */
+  /** The project folder. `lookedMs` is when its files were checked. */
   readonly cwd: string;
   readonly lookedMs: number;
   /** For how long calls wait for an edit to be undone. */
@@ -30,18 +29,18 @@ export interface SubmittedScripts {
 const stickyBit = 0o1000;
 const executableBits = 0o111;
 
-/** Scripts that the calls of a run have turned out to save themselves, with the time of its submission. */
+/** Scripts that the program itself turned out to save, keyed by the run's submission time and the path. */
 const savedByProgram = new Set<string>();
 
-/** Looks at the scripts again and again: for the calls of one task, or for a whole run. */
+/** Checks the scripts repeatedly, either for the calls of one task or for a whole run. */
 export class ScriptWatch {
   readonly #submitted: SubmittedScripts;
   /** The last stamp with which each file had its submitted content. */
   readonly #verified: Map<string, FileStamp>;
-  /** As they were when the running call began. */
+  /** The scripts' stamps when the current call started. */
   #atStart: (FileStamp | undefined)[] = [];
   #hasOverlapped = false;
-  /** Attempts in a row during which a script was saved, and was the submitted one afterwards. */
+  /** The number of consecutive attempts during which a script was saved but ended up unchanged. */
   #savedTimes = 0;
 
   constructor(submitted: SubmittedScripts) {
@@ -49,7 +48,7 @@ export class ScriptWatch {
     this.#verified = new Map(submitted.files);
   }
 
-  /** The first script that differs now. One that was only touched or saved again is the same. */
+  /** Returns the first script whose content has changed. Touching a file or saving it unchanged does not count. */
   edited(stamps = this.#stamps()): string | undefined {
     const { files } = this.#submitted;
     return files.find(([path, before], at) => !this.#isSame(path, before, stamps[at]))?.[0];
@@ -70,7 +69,10 @@ export class ScriptWatch {
     return isSame || this.#isOfThisHost(path, now);
   }
 
-  /** Nodes may have another `/usr/bin/python3`, or lack a program: that is no edit, and waiting is no help. */
+  /**
+   * Whether a file differs because of this host's installation rather than an edit. A node may have another
+   * `/usr/bin/python3` or lack a program, and waiting would not help.
+   */
   #isOfThisHost(path: string, now: FileStamp | undefined): boolean {
     const { cwd, lookedMs } = this.#submitted;
     if (path.startsWith(`${cwd}/`)) return false;
@@ -78,16 +80,17 @@ export class ScriptWatch {
     if (now !== undefined) return (now.ctimeMs ?? 0) < sinceMs;
     let folder = dirname(path);
     while (statOf(folder) === undefined && folder !== dirname(folder)) folder = dirname(folder);
-    // Removing a file changes its folder; folders such as /tmp change all the time.
+    // A recent removal shows in the folder's mtime. Ignore sticky folders such as /tmp, which change all
+    // the time.
     const { mtimeMs = 0, mode = 0 } = statOf(folder) ?? {};
     return mtimeMs < sinceMs || (mode & stickyBit) !== 0;
   }
 
   /**
-   * Resolves when a call may begin.
+   * Waits until all scripts have their submitted content, so that a call may start.
    *
-   * @param beforeWaiting - is called if that is not at once
-   * @throws ScriptEditedError if the edit is not undone in time; the reason of the signal
+   * @param beforeWaiting - called once if the call has to wait
+   * @throws ScriptEditedError if the edit is not undone in time, or the signal's abort reason
    */
   async begin(signal: AbortSignal | undefined, beforeWaiting: () => Promise<void>): Promise<void> {
     const untilMs = performance.now() + this.#submitted.waitMs;
@@ -104,8 +107,9 @@ export class ScriptWatch {
   }
 
   /**
-   * Whether the call that has just ended may have run edited code. A script that was saved meanwhile and is
-   * the same now may have been edited and restored: to know, every worker would have to poll the file server.
+   * Whether the call that has just ended may have run edited code. A script that was saved during the call
+   * counts even if it is unchanged now, since it may have been edited and restored. To rule that out, every
+   * worker would have to poll the file server.
    */
   hasOverlapped(call: { warn(text: string): void }): boolean {
     if (this.#hasOverlapped) return true;
@@ -134,6 +138,7 @@ function wasSaved(
 ): boolean {
   if (before === undefined || now === undefined) return before !== now;
   if (!hasSameSizeAndTime(before, now) || before.ino !== now.ino) return true;
-  // Moving a file away and back changes only this time, and so does the `chmod +x` of many programs.
+  // Moving a file away and back changes only its ctime. Ignore this for executables, as many programs run
+  // `chmod +x`.
   return before.ctimeMs !== now.ctimeMs && ((statOf(path)?.mode ?? 0) & executableBits) === 0;
 }

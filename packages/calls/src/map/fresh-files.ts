@@ -1,6 +1,7 @@
-// Decides whether a file that Python has read was written during the same call, as the scratch file of a
-// child process is. It goes by the file's change time, which the server's clock has set, perhaps in whole
-// seconds. When in doubt a file is not fresh: it then stays an input, and at worst its results are recomputed.
+// Decides whether a file that Python has read is "fresh": written during the same call, like a child
+// process's scratch file. This relies on the ctime, which comes from the file server's clock and may be in
+// whole seconds. In doubt, a file is not fresh. It then remains an input, and at worst results are
+// recomputed.
 import { dirname } from "node:path";
 import { type FileStamp, stampFrom } from "@acme/runs/write";
 import { existsNow, type FileClock, readFileClock } from "@acme/runtime/files";
@@ -11,7 +12,7 @@ import type { ObservedFiles } from "../task-context.js";
 const tickMs = 10;
 const secondMs = 1_000;
 
-/** When a call ran, and when its plan looked at the files; by this host's clock. */
+/** When a call ran and when its plan checked the files, by this host's clock. */
 interface CallTimes {
   readonly plannedMs: number;
   readonly startMs: number;
@@ -20,7 +21,7 @@ interface CallTimes {
 
 const isWholeSecond = (fileMs: number): boolean => fileMs % secondMs === 0;
 
-/** By how much the file system's clock is ahead, at least and at most; zero unless the probe proves otherwise. */
+/** Returns bounds on how far the file system's clock is ahead. Both are zero unless the probe proves an offset. */
 function clockOffset(clock: FileClock | undefined): { leastMs: number; mostMs: number } {
   if (clock !== undefined) {
     const stepMs = isWholeSecond(clock.fileMs) ? secondMs : 0;
@@ -31,7 +32,7 @@ function clockOffset(clock: FileClock | undefined): { leastMs: number; mostMs: n
   return { leastMs: 0, mostMs: 0 };
 }
 
-/** @param clock - of the file's own file system; undefined if it is not known */
+/** @param clock - the clock of the file's own file system, or undefined if unknown */
 export function changedDuringCall(
   changedMs: number,
   { plannedMs, startMs, endMs }: CallTimes,
@@ -41,7 +42,7 @@ export function changedDuringCall(
   const earliestMs = startMs + leastMs - tickMs;
   if (changedMs > endMs + mostMs + tickMs) return false;
   if (changedMs >= startMs + mostMs - tickMs) return true;
-  // The time is too coarse to tell. A file from before the plan is the user's, however recent it is.
+  // The timestamp is too coarse to decide. A file that predates the plan is an input, however recent it is.
   const latestMs = changedMs + (isWholeSecond(changedMs) ? secondMs : 0);
   return latestMs > earliestMs && changedMs > plannedMs + mostMs;
 }
@@ -54,15 +55,19 @@ interface OpenedFile {
 
 /** Follows the reads of one Python process. */
 export class FreshFiles {
-  /** Of the file system of the run folder, the only place where a probe may be written. Null: that failed. */
+  /** The clock of the run folder's file system, the only place where we may write a probe. Null if probing failed. */
   #clock: FileClock | null | undefined;
-  /** The versions that were fresh last. The next call may begin within the same tick of the clock. */
+  /**
+   * The file versions last classified as fresh. They are remembered because the next call may start in the
+   * same tick.
+   */
   #last = new Set<string>();
 
   /**
-   * Leaves out the scratch files that are gone already.
+   * Marks each file that a call has read as fresh or not, and omits scratch files that have already been
+   * deleted.
    *
-   * @param plan - the folder of the run's observations, and when the plan looked at the files
+   * @param plan - the folder of the run's observations, and when the plan checked the files
    */
   classify(
     { reads, times }: Pick<ObservedFiles, "reads" | "times">,

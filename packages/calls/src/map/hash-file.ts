@@ -1,11 +1,11 @@
-// Hashes a file that is too large for the client.
-// Sent by reference, so that it is read on a worker and not on a login node.
+// Hashes a file that is too large for the client to read. The function is sent to a worker by reference,
+// which keeps the load off the login node.
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { type FileStamp, isUntouched, stampOf } from "@acme/runs/write";
 import { exportsOf } from "@acme/serialize";
 
-/** The stamp with its hash; undefined if the file cannot be read, or changes while it is. */
+/** Returns the file's stamp with its hash, or undefined if the file is unreadable or changes while being read. */
 export async function hashFile(path: string): Promise<FileStamp | undefined> {
   const before = stampOf(path);
   const content = createHash("sha256");

@@ -1,6 +1,6 @@
-// Decides for which later calls of a Python process a file counts that one call has opened. With
-// `lru_cache` or lazy loading they use its content without opening it again. When in doubt, it counts.
-// Reads no files.
+// Decides which later calls of a Python process depend on a file that an earlier call opened. With
+// `lru_cache` or lazy loading, they use its content without reopening it. A file is "lasting" if all later
+// calls depend on it, which is assumed when in doubt.
 import { extname } from "node:path";
 import { type FileRead, rerunLimits } from "@acme/runs/write";
 import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
@@ -8,7 +8,7 @@ import type { ObservedFiles } from "../task-context.js";
 
 type Caches = NonNullable<ObservedFiles["caches"]>;
 
-/** The values that tell a call from the others, as texts. */
+/** The argument values that distinguish a call from the others, as strings. */
 type InputTexts = ReadonlySet<string>;
 
 function inputTexts(own: readonly unknown[]): InputTexts {
@@ -26,7 +26,7 @@ function inputTexts(own: readonly unknown[]): InputTexts {
   return texts;
 }
 
-/** Whether a path has a value as a whole word, or a number also with leading zeros or glued to letters. */
+/** Whether a path contains a value as a whole word. A number may also have leading zeros or adjoin letters. */
 function names(path: string, text: string): boolean {
   const value = text.replace(/^\.\//, "").replace(/\/$/, "");
   const isNumber = /^-?\d+(?:\.\d+)?$/.test(value);
@@ -39,33 +39,36 @@ function names(path: string, text: string): boolean {
   return false;
 }
 
-/** A file whose path names values of the call that opened it. */
+/** A file whose path contains argument values of the call that opened it. */
 interface NamedFile {
   readonly read: FileRead;
   readonly values: readonly string[];
 }
 
-/** Any argument may have a value: a function of a pair loads both of its subjects through one cache. */
+/**
+ * Whether a call has all the values in a file's path. They may be in any argument, because a function that
+ * compares two subjects loads both through one cache.
+ */
 const fits = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
 
 /** What one call depends on, besides the lasting files of earlier calls. */
 interface CountedFiles {
   readonly reads: readonly FileRead[];
-  /** They count for this call and for all later ones. */
+  /** Files on which this call and all later calls depend. */
   readonly lasting: readonly FileRead[];
 }
 
 export class LastingFiles {
   readonly #cwd: string;
-  /** The versions that count for all later calls. */
+  /** The file versions on which all later calls depend. */
   readonly #lasting = new Set<string>();
-  /** By one of the values that they name. */
+  /** Named files, indexed by one of the values in their path. */
   readonly #named = new Map<string, NamedFile[]>();
-  /** Those of the first call, until another call shows whether their names were a coincidence. */
+  /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
   #unconfirmed: readonly NamedFile[] | undefined;
 
-  /** By `lru_cache`: the files in it that do not count for all calls yet, by their paths. */
+  /** For each `lru_cache`, the cached files that are not yet lasting, by path. */
   readonly #cached = new Map<number, Map<string, FileRead>>();
 
   constructor(cwd: string) {
@@ -76,7 +79,7 @@ export class LastingFiles {
     return this.#lasting.size > 0;
   }
 
-  /** The new ones among files that count for all calls, as those that an import has opened. */
+  /** Marks files as lasting, such as those opened by an import. Returns the ones that were not lasting before. */
   addLasting(reads: readonly FileRead[]): FileRead[] {
     return reads.filter((read) => {
       const key = JSON.stringify(read);
@@ -84,7 +87,7 @@ export class LastingFiles {
     });
   }
 
-  /** @param opened - by this call */
+  /** Records the files that a call has opened, and returns all the files that it depends on. */
   addCall(opened: readonly FileRead[], own: readonly unknown[], caches: Caches = []): CountedFiles {
     if (opened.length === 0 && this.#named.size === 0) return { reads: [], lasting: [] };
     const texts = inputTexts(own);
@@ -131,14 +134,17 @@ export class LastingFiles {
     const [path] = read;
     const near = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
     const values = [...texts].filter((text) => {
-      // The digit of `.h5` or `.mp3` is no input.
+      // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
       const place = text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
       return names(text.startsWith("/") ? path : place, text);
     });
     return { read, values };
   }
 
-  /** `weights_0.npy` is not the file of input 0 if the call with input 1 has no file of its own like it. */
+  /**
+   * Returns the files whose names matched an input by coincidence. For example, `weights_0.npy` does not
+   * belong to input 0 if the call with input 1 has no similar file.
+   */
   #coincidences(ofCall: readonly NamedFile[], texts: InputTexts): NamedFile[] {
     const tested = (this.#unconfirmed ?? []).filter((file) => !fits(file, texts));
     if (tested.length === 0) return [];
@@ -148,7 +154,10 @@ export class LastingFiles {
     return tested.filter((file) => !kinds.has(kindOf(file)));
   }
 
-  /** @returns false if it names no value, or only those that many files name */
+  /**
+   * Indexes a named file. Returns false if its path contains no value, or only values that many other paths
+   * contain.
+   */
   #remember(file: NamedFile): boolean {
     const sizeOf = (text: string) => this.#named.get(text)?.length ?? 0;
     const [text] = file.values.toSorted((a, b) => sizeOf(a) - sizeOf(b));

@@ -1,6 +1,6 @@
-// Makes the calls of one task, one after the other, where tasks run, and tells of each how it
-// ended. A call that fails harms no other. Sent by reference; loads nothing that writes files, and
-// does not know who asked.
+// Runs the calls of one task in sequence on a worker, and reports the outcome of each. A failed call does
+// not affect the others. Workers import this module by reference, and it does not load the code that writes
+// result files.
 
 import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
@@ -35,34 +35,37 @@ import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
-/** What all calls of a run have in common where they run. */
+/** The settings that a worker needs for all calls of a run. */
 export interface CallJob extends Callable {
   readonly calls: CallLayout;
-  /** A task makes no further call once its calls have taken this long; undefined: it makes all. */
+  /** After this long, a task hands back its remaining calls without running them. Undefined means no limit. */
   readonly handBackMs?: number | undefined;
-  /** The same once what goes back takes this share of the memory of its slot. */
+  /** A task also hands back its remaining calls once its results fill this fraction of its slot's memory. */
   readonly handBackShare?: number | undefined;
-  /** What a call is told that asks. */
+  /** The settings from which each call's task context is built. */
   readonly context?: ContextRules | undefined;
-  /** What a call throws is thrown as it is, and ends the task. */
+  /** If true, an error in a call is rethrown unchanged and fails the task. */
   readonly throws?: boolean | undefined;
-  /** What each call needs and makes, and the folder in which relative paths begin. */
+  /** The declared input and output files of each call, and the base folder for relative paths. */
   readonly declared?: (DeclaredFiles & { readonly folder: string }) | undefined;
-  /** The working directory for the calls, if the worker's own may be another. */
+  /** The working directory for the calls, if it may differ from the worker's. */
   readonly cwd?: string | undefined;
-  /** The CPUs and GPUs of each call, if the map has said. */
+  /** The CPUs and GPUs of each call, if the map specifies them. */
   readonly share?: CallShare | undefined;
-  /** `fn` gives a {@link PythonReport}: of a process of its own, or the one that it gets from Dask's worker. */
+  /** Set if `fn` returns a {@link PythonReport}, either from our own Python process or from a Dask worker. */
   readonly python?: "process" | "dask" | undefined;
-  /** Whose usage is that of a call; undefined: the work is done elsewhere. */
+  /**
+   * Whether a call's usage is measured on this thread or on a child process. Undefined if the work runs
+   * elsewhere.
+   */
   readonly measures?: "thread" | "process" | undefined;
-  /** What is recorded of the files of the calls; undefined: nothing. */
+  /** How to observe the files that calls use. Undefined if they are not observed. */
   readonly watch?: WatchRules | undefined;
-  /** Calls wait while one of these differs, and run again if it was edited under them. */
+  /** Calls wait while one of these scripts is edited, and are repeated if an edit happened while they ran. */
   readonly scripts?: SubmittedScripts | undefined;
-  /** The run whose folder the results go into. They are dropped if that holds another run by now. */
+  /** The run that the results belong to. They are dropped if its folder now holds a different run. */
   readonly run?: RunIdentity | undefined;
-  /** Its coordinator may be killed together with a call. */
+  /** Whether to record each call's start, because the coordinator may be killed together with the call. */
   readonly notesBegun?: boolean | undefined;
 }
 
@@ -71,28 +74,28 @@ export interface SentCalls {
   /** Counted from 1. */
   readonly attempt: number;
   readonly rows: readonly CallRow[];
-  /** In place of the job's, for the one call of a task whose map has calls that differ in them. */
+  /** Overrides the job's limits if the map's calls have individual limits. The task then has only one call. */
   readonly limits?: Pick<CallJob, "share" | "timeLimitMs"> | undefined;
 }
 
-/** What becomes of values before they are sent back. */
+/** Stores or converts results before the task reports them. */
 export interface ResultStore {
-  /** What is there of the call already; undefined: it is to be made. */
+  /** Returns the call's existing result, or undefined if the call has to run. */
   find?(index: number): unknown;
-  /** @param holder - has the elements of the value's large arrays; only with `takesHeldArrays` */
+  /** @param holder - holds the data of the value's large arrays; only passed if `takesHeldArrays` is set */
   put(index: number, value: unknown, holder?: ArrayHolder): unknown;
   readonly takesHeldArrays?: boolean;
-  /** Of what it has given for values, where that is large. */
+  /** The total size of the values returned by `put`, for stores that return large values. */
   readonly bytes?: number;
-  /** Of a store that holds values up: enough is waiting, or it has waited long enough. */
+  /** Whether buffered results should be flushed now, because of their amount or age. */
   readonly isDue?: boolean;
-  /** What became of each value since the last time, in the order of `put`. */
+  /** Publishes the buffered results, and returns the outcome for each in the order of `put`. */
   flush?(): Promise<readonly PromiseSettledResult<unknown>[]>;
-  /** Drops what it holds up. */
+  /** Drops the buffered results. */
   discard?(): Promise<void>;
 }
 
-/** @param store - default: the value itself goes back */
+/** @param store - if omitted, results are sent back unchanged */
 export async function runEach(
   ofMap: CallJob,
   sent: SentCalls,
@@ -109,28 +112,28 @@ export async function runEach(
   } finally {
     resetVariables?.();
     if (before !== undefined) process.chdir(before);
-    // Also of a task that ends early: what it has done is not to be done again.
+    // Flush even if the task ends early, so that its finished calls need not be repeated.
     await calls.close();
   }
   return calls.report;
 }
 
-/** A report while it grows. */
+/** A mutable version of a report. */
 type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
 
-/** The calls of one task, and what there is to tell of them so far. */
+/** Runs the calls of one task and builds their report. */
 class TaskCalls {
   readonly report: Growing<CallsReport> & { usages: Measured[] };
   readonly #job: CallJob;
   readonly #queue: CallQueue;
   readonly #store: ResultStore | undefined;
   readonly #watch: TaskWatch | undefined;
-  /** Calls whose results are written but not yet safe: they are told of only when they are. */
+  /** Calls whose results are written but not yet durable. They are reported only after a flush. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
   #spentMs = 0;
-  /** The signal that has made everything since the last flush doubtful. */
+  /** The signal that interrupted the job, if any. Results since the last flush may then be incomplete. */
   #interruption: string | undefined;
-  /** Of the frames and texts in the report. */
+  /** The total size of the frames and strings in the report. */
   #bytes = 0;
   /** Flushes finished results while Python is busy with a slow call. */
   #flushTimer: NodeJS.Timeout | undefined;
@@ -168,13 +171,14 @@ class TaskCalls {
   }
 
   /**
-   * One async function for all calls: node runs the hooks that tell calls apart for each promise, which
+   * Runs all calls in a single async function. Node runs the async context hooks for every promise, which
    * costs more than a quick call does.
    */
   async make({ rows }: SentCalls): Promise<void> {
     const { context = nobody, python } = this.#job;
     const store = this.#store;
-    // Calls that share a task are short, and without a journal nobody asks what they used.
+    // Skip measuring if calls share a task, and so are short, and there is no journal to record their
+    // usage.
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
     // A call that is to run again adds nothing to the report.
@@ -195,9 +199,9 @@ class TaskCalls {
         else {
           value = this.#call(queued);
           if (python === "process") value = this.#flushWhile(value);
-          // What microtasks of the call print is shown with the rest.
+          // Awaiting lets the call's microtasks run, so that their output is shown too.
           if (isPromise(value) || context.isShown) value = await value;
-          // A function that heeds its signal returns early, with a part of its result.
+          // A cancelled function may have returned early with a partial result, which must not be stored.
           throwIfCancelled();
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
           call.files?.end(true);
@@ -220,7 +224,8 @@ class TaskCalls {
       const elapsedMs = daskMs + performance.now() - startMs - call.setUpMs;
       this.#end(call, value, Math.max(elapsedMs, call.pythonMs));
       if (this.#flushing !== undefined) return;
-      // Python keeps to the same limits, and the calls that it has made meanwhile must not be lost.
+      // Do not stop during a Python batch, whose finished calls would be lost. Python enforces the same
+      // limits itself.
       const { ms, answerBytes } = this.#remaining();
       if ((ms <= 0 || answerBytes <= 0) && this.#queue.stop === undefined) return;
       if (store?.isDue) await this.flush();
@@ -237,11 +242,12 @@ class TaskCalls {
 
   #call(queued: QueuedCall): unknown {
     const { python } = this.#job;
-    // Python has made the call already; the client has filled in its products.
+    // A Dask worker has already run the call, and the client has resolved the paths of its declared
+    // outputs.
     if (python === "dask") checkProducts(daskOutcome(queued).products);
     queued.prepare();
     const { context: call, inputs, checkMade } = queued;
-    // A Python process says so itself, once it has imported the function.
+    // For Python, watching starts later, after the process has imported the function.
     if (python === undefined) call.files?.start();
     const returned = call.run(() => callOnce(this.#job, call, inputs));
     if (checkMade === undefined) return returned;
@@ -251,7 +257,7 @@ class TaskCalls {
     });
   }
 
-  /** Waits for a call, and does not let the results before it wait for long. */
+  /** Waits for a call, and meanwhile flushes earlier results when they are due. */
   async #flushWhile(running: unknown): Promise<unknown> {
     this.#flushTimer ??= setInterval(() => {
       if (!this.#isWaiting || this.#flushing) return;
@@ -283,10 +289,10 @@ class TaskCalls {
   }
 
   /**
-   * Stores what a call gave, or encodes it by itself.
+   * Stores a call's result, or encodes it separately.
    *
-   * @param calls - how many the task has
-   * @returns what stands for it among the values of the report, or a promise of that
+   * @param calls - the number of calls in the task
+   * @returns the entry for the report's `values`, or a promise of it
    */
   #keep(call: CurrentCall, returned: unknown, calls: number): unknown {
     let value = returned;
@@ -308,13 +314,13 @@ class TaskCalls {
     return frames.map(copyOf);
   }
 
-  /** @throws the error, if it is to end the task */
+  /** Records a call's failure, or rethrows the error if it must end the whole task. */
   #fail({ logTail }: CurrentCall, error: unknown): void {
-    // The task is to run elsewhere: the call asks for that, or what ran it is gone.
+    // The task must run elsewhere if the call asked to be rescheduled or its executor was lost.
     const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
     if (isOthers || this.#job.throws) throw error;
     const { failures, values } = this.report;
-    // The error of a program shows the end of what it wrote.
+    // A program's error already includes the end of its output, so do not repeat it.
     const { errorTail } = (error ?? {}) as { errorTail?: string };
     const own = errorTail && logTail.trimEnd().endsWith(errorTail) ? "" : logTail;
     failures.push({
@@ -336,7 +342,11 @@ class TaskCalls {
     throwIfCancelled();
   }
 
-  /** Makes safe what was stored, and tells of it. @throws CallInterruptedError */
+  /**
+   * Makes the stored results durable and adds them to the report.
+   *
+   * @throws CallInterruptedError
+   */
   async flush(): Promise<void> {
     const unflushed = this.#unflushed;
     this.#unflushed = [];
@@ -346,7 +356,8 @@ class TaskCalls {
       await this.#store?.discard?.();
       throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#spentMs);
     }
-    // A result that does not say what it was made from would never be outdated.
+    // Discard results whose input files could not be recorded, because they would never be detected as
+    // outdated.
     if (unrecorded !== undefined) await this.#store?.discard?.();
     const outcomes = unrecorded ? unflushed.map(() => unrecorded) : await this.#store?.flush?.();
     for (const [k, outcome] of outcomes?.entries() ?? []) {
@@ -357,10 +368,11 @@ class TaskCalls {
     }
   }
 
-  /** @returns why that was not possible */
+  /** Writes the file observations. Returns a rejection if that fails. */
   #recordFiles(hasResults: boolean): PromiseRejectedResult | undefined {
     try {
-      // The results have their temporary files by now, which vanish with a folder that is replaced later.
+      // This check cannot race: the results' temporary files already exist, and vanish if the folder is
+      // replaced later.
       if (this.#job.run && hasResults) refuseOtherRun(this.#job.run);
       this.#watch?.flush();
       return undefined;
@@ -381,10 +393,10 @@ function throwIfCancelled(): void {
   if (runningTask()?.isCancelled) throw new Error("the task was cancelled");
 }
 
-/** For calls that were sent without a word about their run. */
+/** The default context for calls that were sent without one. */
 const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, isShown: false };
 
-/** Can be sent for sure. */
+/** Whether a value is a primitive that can always be serialized. */
 function isPlain(value: unknown): boolean {
   if (value === null || value === undefined) return true;
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
@@ -400,9 +412,9 @@ function callLocation(): CallLocation {
 }
 
 export interface ReturnJob extends CallJob {
-  /** Arrays of this shape go back instead of what was returned. */
+  /** If set, results are converted to arrays with this layout before they are sent back. */
   readonly layout: ResultLayout | null;
-  /** False: nothing does. */
+  /** Whether results are sent back at all. */
   readonly returns: boolean;
 }
 
@@ -417,7 +429,7 @@ export function returnResults(
   return reportOrThrow(runEach(job, sent, shared, store ?? undefined), returns);
 }
 
-/** @param calls - how many the task has */
+/** @param calls - the number of calls in the task */
 function asArrays(layout: ResultLayout, calls: number): ResultStore {
   const store = {
     bytes: 0,

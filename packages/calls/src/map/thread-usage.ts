@@ -1,12 +1,12 @@
-// What a JavaScript call uses. Threads share their memory, so the figures are the CPU time of the calling
-// thread and the peak of the whole process so far.
+// Measures the resource usage of a JavaScript call. Threads share their memory, so the figures are the CPU
+// time of the calling thread and the peak memory of the whole process so far.
 import { openSync, readSync } from "node:fs";
 import type { CallUsage } from "@acme/runs";
 
 const line = Buffer.alloc(64);
 let schedstat: number | undefined;
 
-/** NaN where the system does not tell. */
+/** Returns this thread's CPU time, or NaN if the system does not report it. */
 export function threadCpuMs(): number {
   const used = (process as { threadCpuUsage?(): NodeJS.CpuUsage }).threadCpuUsage?.();
   if (used !== undefined) return (used.user + used.system) / 1e3;
@@ -21,8 +21,8 @@ export function threadCpuMs(): number {
 }
 
 /**
- * @param cpuMs - of this thread during the call
- * @param programs - what `command()` functions used that the call has called
+ * @param cpuMs - this thread's CPU time during the call
+ * @param programs - the usage of any programs that the call ran through `command()`
  */
 export function threadUsage(cpuMs: number, programs: CallUsage = {}): CallUsage {
   return {

@@ -1,10 +1,10 @@
-// The time limit of one call, where it runs: interrupts code that computes, aborts the signal of code
-// that waits, and takes no value that comes after that.
+// Enforces a call's time limit on the worker. Interrupts synchronous code, aborts the signal of
+// asynchronous code, and ignores a value that arrives too late.
 import { Script } from "node:vm";
 import { CallTimeoutError } from "../errors.js";
 import type { CurrentCall } from "./current-call.js";
 
-/** Only code that a script runs can be interrupted from outside. */
+/** Passes the call to a `vm.Script`, because only code run by a script can be interrupted. */
 const callSymbol = Symbol.for("acme.timed-call");
 
 const script = new Script("globalThis[Symbol.for('acme.timed-call')]()");
@@ -14,9 +14,9 @@ const calls = globalThis as { [callSymbol]?: (() => unknown) | undefined };
 const timeUp = Symbol("time is up");
 
 /**
- * The value of `code`, or of its promise, if it comes in time.
+ * Runs `code` and returns its awaited value.
  *
- * @throws CallTimeoutError; what `code` throws
+ * @throws CallTimeoutError if the limit is exceeded, or any error from `code`
  */
 export async function withTimeLimit(
   timeLimitMs: number,
@@ -33,7 +33,8 @@ export async function withTimeLimit(
   } finally {
     clearTimeout(timer);
   }
-  // Only now: what the call returns in answer to its signal is no result.
+  // Abort only after the race, so that a value returned in response to the signal is not taken as the
+  // result.
   await call.timeOut();
   throw new CallTimeoutError(timeLimitMs);
 }

@@ -1,5 +1,5 @@
-// The task of a map whose results are files, and the question whether a worker can write them.
-// Sent by reference: workers import this module, and return only what was written.
+// The task that runs calls and writes their results to the run folder, and a check that a worker can write
+// there. Workers import this module by reference, and send back only a description of what they wrote.
 
 import { access, constants } from "node:fs/promises";
 import { hostname } from "node:os";
@@ -17,8 +17,8 @@ import { type CallsReport, reportOrThrow } from "./calls-report.js";
 import { type CallJob, runEach, type SentCalls } from "./make-calls.js";
 
 /**
- * Makes the calls of one task and publishes each result. A file that is there already comes from an
- * earlier try of the same call, whose worker was lost, and stays.
+ * Runs the calls of one task and publishes each result. An existing result file is kept, because it comes
+ * from an earlier attempt of the same call whose worker was lost.
  *
  * @param shared - values that all calls share
  */
@@ -43,16 +43,16 @@ export interface FolderSign extends RunIdentity {
   readonly payload: string;
 }
 
-/** What one worker says. */
+/** One worker's report on its access to the run folder. */
 export interface FolderView {
   readonly host: string;
-  /** Undefined if all is well. */
+  /** Undefined if the worker can write to the folder. */
   readonly problem?: string;
 }
 
 /**
- * Runs on a worker, which has this module ready for its first call then. It stands here because a function is
- * looked up in the text of its module, and most others of this package are in a large one.
+ * Checks that this worker can write to the run folder, which also preloads this module for the first call.
+ * The function is in this small module because serializing it involves searching its module's source.
  */
 export async function viewFolder(sign: FolderSign): Promise<FolderView> {
   const { payload } = sign;

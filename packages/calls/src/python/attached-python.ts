@@ -1,5 +1,5 @@
-// Makes one call of a Python function in a process that has the user's terminal, for `acme debug`.
-// The function is loaded and called as on a worker; nothing watches its time or memory.
+// Runs one call of a Python function attached to the user's terminal, for `acme debug`. The function is
+// loaded and called as on a worker, but without time or memory limits.
 import { CallProcess } from "@acme/python";
 import { onAbort } from "@acme/runtime";
 import { programLimits } from "../command/command-errors.js";
@@ -31,7 +31,7 @@ export async function callAttachedPython(
     )) as PythonResult;
     return text as string;
   } finally {
-    // Its exit handlers and open files may have more to write.
+    // Wait for a clean exit, because exit handlers and open files may have more to write.
     await python.exit();
     stopListening();
   }

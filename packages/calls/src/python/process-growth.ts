@@ -1,20 +1,19 @@
-// Decides whether a Python process has grown so much over its calls that the next one might not fit.
-// Measures nothing, and knows nothing of processes.
+// Decides whether a Python process has grown so much that its next call might run out of memory.
 import { pythonProcessLimits } from "../limits.js";
 
 /** The memory of a process, in bytes. */
 export interface MemoryAfterCall {
-  /** The most during the call. */
+  /** The peak during the call. */
   readonly peakBytes: number;
-  /** What it still holds afterwards. */
+  /** The memory still in use after the call. */
   readonly keptBytes: number;
 }
 
 export class ProcessGrowth {
-  /** What the first call keeps, such as a model, a new process would load again. */
+  /** The baseline after the first call. A new process would load the same data, such as a model, again. */
   #firstBytes: number | undefined;
   #keptBytes = 0;
-  /** The most that a later call took in addition to what the process held before. */
+  /** The largest amount of additional memory that any later call needed. */
   #callBytes = 0;
 
   add({ peakBytes, keptBytes }: MemoryAfterCall): void {
@@ -23,14 +22,14 @@ export class ProcessGrowth {
     this.#keptBytes = keptBytes;
   }
 
-  /** Below this, the memory that a process keeps is no reason to replace it. */
+  /** Returns the size below which the process is never replaced. */
   harmlessBytes(shareBytes: number): number {
     return (this.#firstBytes ?? 0) + pythonProcessLimits.grownShare * shareBytes;
   }
 
   /**
    * @param shareBytes - the part of the worker's memory that a call may use
-   * @param workerBytes - gives what the worker itself takes; only asked once the process has grown
+   * @param workerBytes - returns the worker's own memory use; only called once the process has grown
    */
   isTooLarge(shareBytes: number, workerBytes: () => number): boolean {
     const { fullShare, workerShare } = pythonProcessLimits;

@@ -9,15 +9,19 @@ import {
 } from "@acme/runs/write";
 
 /**
- * `tuple`: one entry per dataset; `named`: names, and such entries; `outputs`: a tuple that is stored as one
- * value; `pickle`: bytes of what only Python knows; `typed`: their types, names if any, and one entry per dataset.
+ * A result from Python. The kind determines what the value holds:
+ * - `tuple`: one entry per dataset.
+ * - `named`: the names, and one entry per dataset.
+ * - `outputs`: a tuple that is stored as one value.
+ * - `pickle`: the pickled bytes of a value that only Python can read.
+ * - `typed`: the Python types, the names if any, and one entry per dataset.
  */
 export type PythonResult = readonly [
   kind: "value" | "tuple" | "named" | "outputs" | "pickle" | "typed",
   value: unknown,
 ];
 
-/** What the program `calls` of `@acme/python` gives; that of an older client tells no duration. */
+/** The return value of the `calls` script in `@acme/python`. An older client's script omits the duration. */
 export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
 
 export function resultToStore([kind, value]: PythonResult): unknown {

@@ -6,7 +6,11 @@ import { setCallVariables } from "../call-variables.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
 import { type PythonSpec, type SpareSpec, startSpare, withProcess } from "./slot-process.js";
 
-/** Imports the function, unless that was done. @throws PythonException, PythonCrashError */
+/**
+ * Imports the function, unless it is already imported.
+ *
+ * @throws PythonException, PythonCrashError
+ */
 export function startPython(spec: PythonSpec): Promise<void> {
   return withProcess(spec, async () => {});
 }

@@ -1,5 +1,5 @@
-// The Python processes of one executor thread: one for each map that it works on, and perhaps a spare for
-// the next map. They are stopped as programs are, together with everything that they have started.
+// Manages the Python processes of one executor thread: one for each active map, and possibly a spare for
+// the next map. Like programs, they are stopped together with their descendants.
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import {
@@ -20,41 +20,42 @@ import { pythonProcessLimits } from "../limits.js";
 import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
 import { ProcessGrowth } from "./process-growth.js";
 
-/** A Python function as it travels to our workers. */
+/** The description of a Python function that is sent to acme workers. */
 export interface PythonSpec {
-  /** Of one run of a map. No other run gets its process, whose modules may have been edited since. */
+  /** Identifies one session of a map. Sessions never share a process, because modules may be edited between them. */
   readonly id: string;
   readonly executable: string;
   readonly cwd: string;
   readonly served: ServedFunction;
   readonly keywords: Readonly<Record<string, unknown>>;
-  /** Undefined: any number. */
+  /** The process is replaced after this many calls. Undefined means no limit. */
   readonly callsPerProcess?: number | undefined;
-  /** What the map has asked for each call. */
+  /** The slots and memory that the map has requested for each call. */
   readonly slots?: number | undefined;
   readonly memoryBytes?: number | undefined;
 }
 
-/** The map that has just ended. The next one is expected to be like it. */
+/** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
 export interface SpareSpec {
   readonly like: PythonSpec;
   readonly share: CallShare | undefined;
   readonly gracePeriodMs: number | undefined;
 }
 
-/** What the process is sent for one call. */
+/** Builds the request that the Python process receives for one call. */
 export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
   const last = inputs.at(-1);
   const own = last instanceof KeywordArguments ? last.entries : undefined;
   const given = own === undefined ? inputs : inputs.slice(0, -1);
-  // The others only label what the last one refers to.
+  // For a pickled function, the last input refers to the pickled arguments, and the other inputs are only
+  // labels.
   const args = "pickled" in spec.served ? given.slice(-1) : given;
   const environment = callEnvironment(context);
   const keywords = { ...spec.keywords, ...own };
   return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
 }
 
-/** The environment variables that tell a call which one it is. */
+/** Returns the environment variables that identify a call. */
 export function callEnvironment(
   call: Pick<ProgramContext, "taskId" | "seed" | "seed31" | "attempt" | "outputDir">,
 ): Record<string, string> {
@@ -69,10 +70,10 @@ export function callEnvironment(
 
 type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
-/** Those that make no call now, by the id of their run, the longest idle first. */
+/** Idle processes by `PythonSpec.id`, the longest idle first. */
 const idle = new Map<string, SlotProcess>();
 
-/** The ends of those that are being replaced, by the id of their run. */
+/** Promises for the exit of processes that are being replaced, by `PythonSpec.id`. */
 const retiring = new Map<string, Promise<void>>();
 
 /** A process that has imported only installed packages, and belongs to no map yet. */
@@ -98,7 +99,7 @@ export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
 
 async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use: Use<T>) {
   const startMs = performance.now();
-  // The one before still has its memory, its GPU and its open files.
+  // Wait for the previous process to release its memory, GPU and open files.
   await retiring.get(spec.id);
   const candidate = spare;
   spare = undefined;
@@ -108,7 +109,7 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
   return new SlotProcess(spec, context, startMs).use(context, use);
 }
 
-/** With a limit on its address space, or on a GPU, a process gets an exception and is not killed. */
+/** Also recognizes a `MemoryError`, which Python raises under an address space limit or on a GPU. */
 const lacksMemory = (error: Error): boolean =>
   isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
 
@@ -122,16 +123,16 @@ class SlotProcess implements ObservedProcess {
   readonly #group: ProcessGroup | undefined;
   readonly #meter: UsageMeter;
   readonly #graceMs: number;
-  /** Of the call that runs or ran last, whose log gets what is printed. */
+  /** The context of the current or latest call, whose log receives the process's output. */
   #context: ProgramContext;
   readonly #growth = new ProcessGrowth();
   /** Tells the executor that it need not wait for this process any more. */
   readonly #release: (() => void) | undefined;
-  /** Set while it is a spare: whether its imports have succeeded. */
+  /** Set while this process is a spare. Resolves to whether its imports succeeded. */
   #preparing: Promise<boolean> | undefined;
   #isLoaded = false;
   #calls = 0;
-  /** It is to make no further call. */
+  /** True if this process must not run another call. */
   #isSpent = false;
   #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
@@ -163,7 +164,7 @@ class SlotProcess implements ObservedProcess {
     );
   }
 
-  /** Gives a spare to a map, or kills it if a new process for that map would differ from it. */
+  /** Assigns this spare to a map. If it does not match the map's settings, kills it and returns false. */
   async adopt(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
     const { gracePeriodMs = programLimits.gracePeriodMs, signal } = context;
     const isAlike =
@@ -228,7 +229,7 @@ class SlotProcess implements ObservedProcess {
         for (const stopListening of listening) stopListening?.();
         return this.#afterUse(signal);
       };
-      // It has yet to write the arrays, so it must neither end nor make another call.
+      // The process still has to write the held arrays, so it must neither exit nor run another call yet.
       if (held !== undefined && !signal.aborted) context.holdArrays?.(held, () => void finish());
       else await finish();
       signal.throwIfAborted();
@@ -272,7 +273,7 @@ class SlotProcess implements ObservedProcess {
     return this.#python.call(first, following, { ...batch?.limits, keptBytes });
   }
 
-  /** Makes one call, during `use`, and decides whether the process makes another. */
+  /** Runs one call inside `use`, and decides whether the process must be replaced afterwards. */
   async call(inputs: readonly unknown[]): Promise<unknown> {
     const context = this.#context;
     context.files?.start();
@@ -305,7 +306,7 @@ class SlotProcess implements ObservedProcess {
     }
   }
 
-  /** A process that died has said nothing, and may have written anything. */
+  /** Reports the files that Python used. A crashed process reports none, and may have written to any file. */
   #reportFiles(isImport: boolean): void {
     const none = { reads: [], writes: [], modules: [], wroteNothing: false };
     this.#context.files?.observe(this, { ...none, ...this.#python.files, isImport });
@@ -326,14 +327,15 @@ class SlotProcess implements ObservedProcess {
 
   #rest(): void {
     const { idleMs, idlePerThread } = pythonProcessLimits;
-    // Calls of one run that are made side by side, outside of a worker, have a process each.
+    // Limit the idle pool. Outside a worker, concurrent calls of one map have a process each, and only one
+    // is kept.
     const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
     for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void other.#close();
     idle.set(this.#spec.id, this);
     this.#timer = setTimeout(() => void this.#close(), idleMs).unref();
   }
 
-  /** The call's result does not wait for the end, and its time limit does not cover it. */
+  /** Closes the process in the background, so that its exit delays no result and counts towards no time limit. */
   #retire(): void {
     const { id } = this.#spec;
     const ended = this.#close().then(() => {
@@ -342,7 +344,7 @@ class SlotProcess implements ObservedProcess {
     retiring.set(id, ended);
   }
 
-  /** Lets it end as a script ends. */
+  /** Lets the process exit normally, and kills it after the grace period. */
   #close(): Promise<void> {
     clearTimeout(this.#timer);
     if (idle.get(this.#spec.id) === this) idle.delete(this.#spec.id);
@@ -359,7 +361,7 @@ class SlotProcess implements ObservedProcess {
     });
   }
 
-  /** With all that it has started; only once. */
+  /** Stops the process and its descendants. Repeated calls return the same promise. */
   #end(stop = async () => await this.#group?.stop()): Promise<void> {
     this.#ended ??= (async () => {
       this.#python.close();
