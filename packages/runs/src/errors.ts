@@ -1,5 +1,5 @@
-// What can go wrong with the folder of a run, and with one result where it is written or read.
-// Errors of a map as a whole are the client's.
+// Errors about run folders and about writing or reading a single result. The client defines the errors of a
+// whole map.
 
 import { AcmeError } from "@acme/protocol";
 import { type Wording, worded } from "@acme/runtime/text";

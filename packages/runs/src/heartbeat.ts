@@ -1,3 +1,2 @@
-// The entry for processes that only watch who owns a run, and must start quickly.
-// Loads nothing else of this package.
+// A minimal entry point for processes that only watch a run's owner and must start quickly.
 export { heartbeatOf } from "./records/owner-files.js";

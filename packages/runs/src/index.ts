@@ -1,5 +1,5 @@
-// What the client needs of run folders; nothing else is reachable from outside.
-// Workers import the smaller `write.ts`.
+// The main entry point, through which the client reads and writes run folders. Workers import the smaller
+// `write.ts`.
 
 export {
   beginContainer,

@@ -1,5 +1,5 @@
-// What a worker needs to store results and to record the files of its calls.
-// Loads nothing that reads a run folder.
+// The entry point for workers, which store results and record the files that calls use. It omits the code
+// for reading run folders.
 
 export { type FileStamp, hasSameSizeAndTime, isUntouched } from "./core/file-versions.js";
 export type { FileRead, FilesLine, ObservedLine } from "./core/observed-lines.js";

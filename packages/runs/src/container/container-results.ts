@@ -1,5 +1,6 @@
-// The results in a container that holds them itself, so that it can be read at once, by as many as
-// like, and sent alone: told with the result where they are small, else found in its file.
+// Builds the members of a container that holds copies of the results. Such a container opens quickly,
+// allows any number of readers, and can be shared without other files. Small results come from the workers'
+// reports, and the rest from their files.
 
 import {
   type Attributes,
@@ -43,26 +44,26 @@ import type { EarlyFields } from "./field-collector.js";
 /** The result of each call that is done. */
 export type WrittenResults = readonly (WrittenResult | undefined)[];
 
-/** What the container says about a run. */
+/** The information from which a run's container is written. */
 export interface ContainerContent {
   readonly paths: RunPaths;
   readonly layout: ResultLayout | null;
   readonly kind: FileOutputKind;
   readonly count: number;
-  /** The numbers of the calls; everything else here is by position. */
+  /** Maps positions to call numbers. Other lists here are indexed by position. */
   readonly calls: CallList;
-  /** By their numbers: calls whose files do not count. */
+  /** The numbers of the calls whose result files are outdated. */
   readonly outdated?: ReadonlySet<number> | undefined;
   readonly attributes: Attributes;
-  /** What the calls were given; undefined if nobody knows any more. */
+  /** The calls' arguments. Undefined if they are no longer available. */
   readonly inputs?: readonly ArgumentColumn[] | undefined;
-  /** An entry per call; undefined: nothing is known yet, and everything may come. */
+  /** One entry per call. Undefined at the start of a run, when any call may still produce a result. */
   readonly results?: WrittenResults | undefined;
   readonly usages?: UsageColumns | undefined;
-  /** What was encoded of them while the run went on. */
+  /** The results that were already encoded during the run. */
   readonly early?: EarlyGroups | undefined;
   readonly earlyFields?: EarlyFields | undefined;
-  /** The user has asked for links to the results instead of a copy. */
+  /** True if the user asked for links to the results instead of copies. */
   readonly isLinked?: boolean | undefined;
 }
 
@@ -72,14 +73,14 @@ interface HeldMembers {
   readonly lost: ReadonlySet<number>;
 }
 
-/** `comp_<i>/result_<k>`, and a stacked `result_0`. */
+/** Builds the groups `comp_<i>/result_<k>`, and `result_0` if results are stacked. */
 export async function heldMembers(
   content: ContainerContent,
   results: WrittenResults,
 ): Promise<HeldMembers> {
   const { paths, layout, early } = content;
   const members = new Map<string, Member>();
-  // What is known need not be looked for.
+  // Results that are already encoded need not be read from their files.
   const isAllKnown = early !== undefined && early.size === results.length;
   const later = () => results.map((one, i) => (early?.groupOf(i) ? undefined : one));
   const found = isAllKnown ? [] : await arraysOf(paths.payload, early ? later() : results);
@@ -101,7 +102,7 @@ function stackOf(layout: ResultLayout, found: readonly (FoundResult | undefined)
   return streamedDataset({ shape: stackedShape(layout, sources), dtype, blocks });
 }
 
-/** Groups of calls that are encoded while others are made, so that the end of a run has less to do. */
+/** Encodes the HDF5 groups of finished calls during the run, so that the final container is quicker to write. */
 export class EarlyGroups {
   readonly draft = new FileDraft();
   readonly #groups = new Map<number, Member>();
@@ -111,7 +112,7 @@ export class EarlyGroups {
     this.#components = new Components(content);
   }
 
-  /** @returns false for a result that is not small */
+  /** Encodes a small result. Returns false if the result is too large. */
   add(index: number, result: WrittenResult): boolean {
     if (result.small === undefined || result.small.arrays.length > patternMembersMax) return false;
     const made = this.#components.make(index, smallResult(result)) as FilledGroupNode;
@@ -128,10 +129,10 @@ export class EarlyGroups {
   }
 }
 
-/** Members of a group that is made by a pattern. */
+/** The maximum number of members in a group that is built from a pattern. */
 const patternMembersMax = 32;
 
-/** Makes a group per call; those that are alike but for their numbers are made by one pattern. */
+/** Builds one HDF5 group per call. Groups that differ only in their values share a pattern, which is encoded once. */
 class Components {
   readonly #content: ContainerContent;
   readonly #inputs: readonly ArgumentColumn[];
@@ -142,7 +143,7 @@ class Components {
     this.#inputs = content.inputs ?? [];
   }
 
-  /** Undefined if the one array over all calls has everything. */
+  /** Returns a call's group, or undefined if the stacked array already holds its whole result. */
   make(index: number, result: FoundResult): Member | Promise<Member> | undefined {
     const from = this.#content.layout === null ? 0 : 1;
     const arrays = from === 0 ? result.arrays : result.arrays.slice(from);
@@ -171,7 +172,7 @@ class Components {
       this.#patterns.set(key, pattern);
     }
     const values: FilledValue[] = arrays.map((array) => array.values);
-    // A whole number below 2^53 in two halves, which no typed array of 64 bits takes as quickly.
+    // Write the 64-bit id as two 32-bit halves, which is faster than using a `BigInt64Array`.
     const id = taskIdAt(this.#content.calls, index);
     const taskId = Uint32Array.of(id % 2 ** 32, Math.floor(id / 2 ** 32));
     values.push(taskId, undefined, undefined, undefined);
@@ -188,7 +189,7 @@ class Components {
     return group({ members, attributes: this.#attributes(index, result) });
   }
 
-  /** As the file of the call has them. */
+  /** Returns the attributes of a call's group: those of its result file, plus its arguments. */
   #attributes(index: number, { host, codeHash, apart }: FoundResult): Attributes {
     const { attributes, paths, kind } = this.#content;
     return {
@@ -205,11 +206,11 @@ class Components {
 /** One array of a result. */
 export interface FoundArray {
   readonly name: string;
-  /** Where it is little: its type, its shape and all its elements, numbers of float64 in a plain list. */
+  /** The type, shape and elements of a small array that is in memory. float64 values may be a plain list. */
   readonly kept?: KeptElements | undefined;
-  /** Its elements; undefined if they cannot be part of a larger array. */
+  /** The source of the elements. Undefined if they cannot be stacked. */
   readonly elements: ElementSource | undefined;
-  /** A copy for another file. */
+  /** Returns a copy of the array to write into another file. */
   copy(): Member | undefined | Promise<Member | undefined>;
 }
 
@@ -222,14 +223,14 @@ export interface KeptElements {
 /** A result as it is on disk. */
 export interface FoundResult {
   readonly host: string;
-  /** The code that made it, where the result says so. */
+  /** The hash of the code that computed the result, if recorded. */
   readonly codeHash: string | undefined;
   /** Files of outputs that HDF5 cannot hold. */
   readonly apart?: readonly string[] | undefined;
   readonly arrays: readonly FoundArray[];
 }
 
-/** The arrays of each result that is HDF5; undefined for the others, and for lost ones. */
+/** Returns the arrays of each HDF5 result. The entry is undefined for other formats and for lost results. */
 async function arraysOf(
   payload: string,
   results: WrittenResults,
@@ -257,7 +258,7 @@ async function arraysOf(
   return found;
 }
 
-/** Undefined if the record is gone or damaged, as for a file. */
+/** Inspects a packed result. Like `inspectFile`, returns undefined if it is missing or damaged. */
 async function inspectPacked(file: StoredFile) {
   try {
     return await inspectStored(file);
@@ -271,7 +272,7 @@ function withoutElements({ elements: _, ...summary }: DatasetSummary): DatasetSu
   return summary;
 }
 
-/** What a worker told of a small result. */
+/** Builds a result from the small arrays in a worker's report. */
 function smallResult({ small, shapes, codeHash }: WrittenResult): FoundResult {
   const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
   const found = arrays.map((one, k) => {
@@ -281,7 +282,7 @@ function smallResult({ small, shapes, codeHash }: WrittenResult): FoundResult {
   return { host, codeHash, arrays: found };
 }
 
-/** One in memory. There may be a hundred thousand, so that little is made beforehand. */
+/** An array in memory. Conversions are lazy, because there may be a hundred thousand instances. */
 class KnownArray implements FoundArray {
   readonly name: string;
   readonly #small: SmallArray & { readonly shape: readonly number[] };

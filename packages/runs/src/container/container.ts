@@ -1,5 +1,6 @@
-// The container `<f>.h5` of a run, which people open: with the results in it, or with links to the
-// files of the calls while there are more to come, and where they are not to be there twice.
+// Writes the container `<f>.h5`, the file through which users read a run's results. It links to the
+// per-call files while the run is in progress. At the end it holds copies, unless the results should not be
+// stored twice.
 
 import { join } from "node:path";
 import {
@@ -34,10 +35,10 @@ import { collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
 
 /**
- * Writes the container of a run that begins; links lead nowhere yet.
+ * Writes the initial container of a run, whose links point to files that do not exist yet.
  *
- * @param after - the container gets its name only once this has succeeded
- * @throws OutputExistsError if a file has its name already, Hdf5Error for impossible attributes
+ * @param after - the container gets its final name only once this promise has resolved
+ * @throws OutputExistsError if the file already exists, Hdf5Error for attributes that cannot be stored
  */
 export async function beginContainer(
   content: ContainerContent,
@@ -49,20 +50,25 @@ export async function beginContainer(
     throw new OutputExistsError(container);
 }
 
-/** Replaces the container of a run that goes on by one that says what is there, and links to it. */
+/** Rewrites the container of an unfinished run, with links to the results so far. */
 export async function linkResults(content: ContainerContent): Promise<void> {
   await replaceContainer(content, "begun");
 }
 
 /**
- * Puts all results into the container, however large they are.
+ * Copies all results into the container, however large they are.
  *
- * @returns whether it has one of every call, so that their files are not needed
+ * @returns whether it holds every call's result, so that the per-call files are no longer needed
  */
 export const holdResults = (content: ContainerContent): Promise<boolean> =>
   replaceContainer(content, "copied");
 
-/** `begun`: links alone; `linked`: also the fields of objects, but for large arrays; `copied`: everything. */
+/**
+ * What a container holds:
+ * - `begun`: only links.
+ * - `linked`: links, and the fields of returned objects except for large arrays.
+ * - `copied`: all results.
+ */
 type ContainerForm = "begun" | "linked" | "copied";
 
 async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
@@ -76,8 +82,8 @@ export type LinkReason = "asked" | "disk-full" | "too-large";
 /**
  * Replaces the container at the end of a run.
  *
- * @param options - `holds`: the results are to be in it, however large they are
- * @returns whether the results of every call are in it, and why it has only links, if so
+ * @param options - set `holds` to copy the results however large they are
+ * @returns whether it holds every call's result, and the reason if it has only links
  */
 export async function endContainer(
   content: ContainerContent,
@@ -90,7 +96,7 @@ export async function endContainer(
     try {
       return { isWhole: await holdResults(content) };
     } catch (error) {
-      // Links need next to no room, and what they lead to is there.
+      // If the disk is full, fall back to links, which need almost no space.
       if (!isDiskFull(error) || content.kind === "single") throw error;
       linkedBecause = "disk-full";
     }
@@ -106,7 +112,7 @@ export async function endContainer(
 const isDiskFull = (error: unknown): boolean =>
   error instanceof Hdf5Error && error.code === "disk-full";
 
-/** Whether the container of a run with these results is going to get a copy of them, unasked. */
+/** Whether these results will be copied into the container without the user asking for it. */
 export function isCopied(
   run: RunFile,
   results: readonly WrittenResult[],
@@ -122,7 +128,7 @@ export function isCopied(
   return arrays.length <= storageLimits.componentsHeld && bytes <= storageLimits.containerBytes;
 }
 
-/** Whether the container is to hold the results. */
+/** Whether to copy the results into the container: either they are small enough, or a virtual dataset is unsafe. */
 function hasRoom({ layout, count, results = [] }: ContainerContent): boolean {
   const arrays = results.filter((result) => result?.shapes !== undefined) as WrittenResult[];
   let all = 0;
@@ -136,14 +142,17 @@ function hasRoom({ layout, count, results = [] }: ContainerContent): boolean {
   return all <= storageLimits.containerBytes && small <= storageLimits.componentsBytes;
 }
 
-/** A view shows NaN for the files that a reader cannot open besides the others, and HDF5 has none on text. */
+/**
+ * Whether a virtual dataset can present the results. It silently shows NaN for files beyond the reader's
+ * limit on open files, and HDF5 does not support it for text.
+ */
 export const isSafeView = (count: number, results: WrittenResults = []): boolean =>
   count <= storageLimits.viewFiles && !results.some(isText);
 
 const isText = (result: WrittenResult | undefined): boolean =>
   textWidth(result?.dtype ?? "float64") !== undefined;
 
-/** Of most types; complex numbers have more, and nobody counts exactly here. */
+/** An estimate of the size of an element. Complex numbers are larger, but precision does not matter here. */
 const elementBytes = 8;
 
 const elementsOf = (shapes: readonly (readonly number[])[]): number =>
@@ -195,7 +204,7 @@ async function containerTree(
   return { tree, isWhole };
 }
 
-/** NaN where nothing was measured. */
+/** Builds the `usage` group, with NaN for values that were not measured. */
 function usageGroup({ usages, count, calls }: ContainerContent, dimension: string): GroupNode {
   const column = (name: string, values: readonly number[] = [], unit = 1): [string, Member] => {
     const at = (_: unknown, i: number) => (values[taskIdAt(calls, i)] ?? Number.NaN) / unit;
@@ -220,7 +229,7 @@ export interface ContainerFields {
   readonly leftOut: readonly string[];
 }
 
-/** Undefined if no call returned an object, or the container does not have them yet. */
+/** Reads a container's field lists. Undefined if no call returned an object, or the fields are not collected yet. */
 export function fieldsIn(container: FileSummary | undefined): ContainerFields | undefined {
   const [stored, leftOut] = ["result_fields", "fields_left_out"].map((name) => {
     const text = container?.attributes.get(name);
@@ -237,12 +246,12 @@ function linksText({ paths }: ContainerContent, hasView: boolean): string {
   );
 }
 
-/** Links to the files of calls, and a view over all first results. */
+/** Builds links to the per-call files, and a virtual dataset over their `result_0`. */
 function linkedMembers(content: ContainerContent): Map<string, Member> {
   const members = new Map<string, Member>();
-  // Of very many calls only those that are done get a link: writing all would delay the first call.
+  // In a very large map, link only finished calls. Writing all links would delay the first call.
   const isHuge = content.count > storageLimits.linksAhead;
-  // A view that may show NaN is no place to leave results for good.
+  // If the links are permanent, omit a virtual dataset that might wrongly show NaN.
   const hasView = !isHuge && (!content.isLinked || isSafeView(content.count, content.results));
   const results = content.results ?? (isHuge ? [] : undefined);
   const shown = { ...content, layout: hasView ? content.layout : null, results };
@@ -254,7 +263,7 @@ function linkedMembers(content: ContainerContent): Map<string, Member> {
   return members;
 }
 
-/** One call: its whole file, or with a stacked `result_0` what it returned besides. */
+/** Links to a call's whole file, or to its other outputs if `result_0` is stacked. */
 function linkedCall(content: ContainerContent, i: number): Member | undefined {
   const { layout, results } = content;
   const outputs = results?.[i]?.shapes?.length;
@@ -275,9 +284,9 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
   const { count, results = [] } = content;
   const { slot, stackAt } = layout;
   const found = results.filter((result) => result?.shapes !== undefined);
-  // Readers convert what they read, so that the type may still change while there is nothing.
+  // HDF5 converts types on reading, so a provisional dtype is fine while there are no results.
   const common = layout.dtype ?? commonDtype(found.map((result) => result?.dtype ?? "float64"));
-  // HDF5 has no views on text: it shows an error until the run has ended.
+  // HDF5 has no virtual datasets of text, so reading this one fails until the run has ended.
   const dtype = textWidth(common) === undefined ? common : "float64";
   const growsAt = slot.indexOf(Number.POSITIVE_INFINITY);
   const lengths = raggedLengths(
@@ -293,7 +302,7 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
     shape: withCalls(count, present),
     maxShape: withCalls(count, slot),
     dtype,
-    // The file of an outdated result is still there, and must not show.
+    // Leave out outdated results, whose files still exist.
     sources: Array.from({ length: count }, (_, i) => i)
       .filter((i) => results[i] || !content.outdated?.has(taskIdAt(content.calls, i)))
       .map((i) => ({
@@ -309,7 +318,7 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
 const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
   `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
 
-/** What the user has said of the container. */
+/** The user's options for the container. */
 interface ContainerOptions {
   readonly attributes?: Attributes | undefined;
   readonly resultDims?: readonly string[] | undefined;
@@ -322,9 +331,9 @@ const reserved = [
 ];
 
 /**
- * What the container of a map says of it, besides who computed it.
+ * Returns the container attributes that describe the map, other than its provenance.
  *
- * @throws ArgumentError for names that are taken
+ * @throws ArgumentError if the user's attributes use a reserved name
  */
 export function ownAttributes(
   fn: { readonly name: string },
@@ -347,9 +356,9 @@ export function ownAttributes(
 }
 
 /**
- * Gives `result_0` its dimensions and its unit, and the container a scale for each.
+ * Sets the dimension names and units of `result_0`, and adds a dimension scale for each dimension.
  *
- * @returns name of the dimension of the calls
+ * @returns the name of the call dimension
  */
 function nameDimensions(
   members: Map<string, Member>,
@@ -375,14 +384,15 @@ function nameDimensions(
   return call;
 }
 
-/** Attribute of a container that holds every result there is to be. */
+/** The attribute that marks a container which holds the results of all calls. */
 export const wholeAttribute = "holds_all";
 
 /**
- * Removes the files of calls that are in the container; what HDF5 cannot hold stays.
+ * Deletes the per-call HDF5 files once the container holds their results. Files in other formats are kept.
  *
- * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
- * @returns how many were deleted
+ * @param options - set `withRemoved` to also delete the results of calls that are no longer among the
+ *   inputs
+ * @returns the number of deleted files
  */
 export async function removeCopied(
   { paths: { payload, name: title }, calls }: StoredRun,

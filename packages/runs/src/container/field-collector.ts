@@ -1,5 +1,5 @@
-// Goes through the results that are objects, and keeps what the container needs of each field: single
-// values and small arrays themselves, and of large arrays where they are.
+// Collects the fields of results that are objects into columns for the container. Scalars and small arrays
+// are kept in memory; for large arrays, only their location is kept.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
@@ -25,7 +25,7 @@ import {
   type StoredFields,
 } from "./object-files.js";
 
-/** One field of one call. `texts` are too unequal in length for fields of one width. */
+/** One field of one call. `texts` holds strings whose lengths vary too much for a fixed-width type. */
 export type Cell =
   | Scalar
   | { readonly json: string }
@@ -35,21 +35,23 @@ export type Cell =
 /** One field of all calls. */
 export interface FieldColumn {
   readonly path: readonly string[];
-  /** By the position of the call; undefined where it has no such field, or null. */
+  /** Indexed by position. A cell is undefined if the call's field is missing or null. */
   readonly cells: (Cell | undefined)[];
 }
 
-/** What the objects among the results of a run hold. */
+/** The fields collected from all results of a run. */
 export interface CollectedFields {
   readonly columns: readonly FieldColumn[];
-  /** Names of fields that stay in the files of the calls, for some calls or all. */
+  /** The names of fields that, for at least one call, are only in the per-call file. */
   readonly leftOut: readonly string[];
   /** Positions of the calls whose files are gone or damaged. */
   readonly lost: ReadonlySet<number>;
 }
 
 /**
- * @param options - `copiesLarge` false: large arrays are left out; `early`: what was collected during the run
+ * Collects the fields of all results.
+ *
+ * @param options - `copiesLarge` includes large arrays; `early` has the fields collected during the run
  * @returns undefined if all results are HDF5 files, and none is a named tuple
  */
 export async function collectFields(
@@ -67,7 +69,7 @@ export async function collectFields(
     const files = result === undefined ? [] : (waiting.get(at) ?? objectFiles(payload, result));
     if (files.length === 0) continue;
     collector.add(at, files);
-    // Files are read in this thread, which has heartbeats to send.
+    // Reading is synchronous, so yield regularly to let heartbeats go out.
     if (++count % resultLimits.callsAtOnce === 0) await nextTurn();
   }
   for (const [at, outputs] of collector.singleOutputs(results)) {
@@ -124,7 +126,8 @@ export class EarlyFields {
     if (content === undefined || (isFull && at > collection.next)) return;
     waiting.set(at, objectFiles(this.#payload, result, Buffer.from(content, "base64")));
     this.#waitingBytes += waitingBytes(result.bytes);
-    // One slow call may have held back very many, and this thread has heartbeats to send.
+    // Limit the work per turn: a slow call may have held back many results, and heartbeats must still go
+    // out.
     for (let left = resultLimits.callsAtOnce; left > 0; left--) {
       const files = waiting.get(collection.next);
       if (files === undefined) return;
@@ -145,14 +148,14 @@ export class EarlyFields {
 /** Estimates the memory of a waiting file, with its path and the objects that describe it. */
 const waitingBytes = (contentBytes: number): number => contentBytes + 512;
 
-/** A dataset of a call's file, and the field that it is. */
+/** A dataset in a call's file, and the name of the field that it provides. */
 interface Output {
   readonly field: string;
   readonly dataset: string;
   readonly isSingle: boolean;
 }
 
-/** Each dataset under its own name, and that of a named tuple under the tuple's too. */
+/** Lists each dataset under its own name and, for a named tuple, also under the member's name. */
 function outputsOf({ shapes = [], apart, names }: WrittenResult): Output[] {
   const others = outputsApart(apart);
   return Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`)
@@ -174,7 +177,7 @@ class FieldCollector {
   readonly #lost = new Set<number>();
   #textRoom: number = resultLimits.textBytes;
   #arrayRoom: number = storageLimits.stackBytes;
-  /** The array that was read again last: it is asked for piece by piece. */
+  /** Caches the array that was re-read last, because it is requested in pieces. */
   #reread: { readonly of: object; readonly elements: ElementSource } | undefined;
 
   constructor(copiesLarge: boolean) {
@@ -182,7 +185,7 @@ class FieldCollector {
   }
 
   get collected(): CollectedFields {
-    // A field that is null wherever it is not left out would show as a column of nothing.
+    // Drop a column whose values are all either null or left out, since it would be empty.
     const columns = [...this.#columns.values()].filter(
       ({ path, cells }) => !this.#leftOut.has(path.join(".")) || cells.some((c) => c !== undefined),
     );
@@ -209,8 +212,9 @@ class FieldCollector {
   }
 
   /**
-   * By the position of the call, the datasets that belong in columns, as the table has them: the single
-   * values of named tuples, and of other tuples where a call with `None` in it has begun the column.
+   * Yields each position with the scalar datasets that also belong in columns, as in the table. These are
+   * the members of named tuples, and of plain tuples if a result containing `None` has already created the
+   * column.
    */
   *singleOutputs(results: readonly (WrittenResult | undefined)[]): Generator<[number, Output[]]> {
     const begun = [...this.#columns.values()]
@@ -227,7 +231,7 @@ class FieldCollector {
       for (const { field, isSingle } of wanted(result)) if (!isSingle) arrays.add(field);
     }
     for (const field of arrays) {
-      // It would say that no call has a value.
+      // Remove the empty column, which would wrongly suggest that no call has a value.
       const cells = this.#columns.get(keyOf([field]))?.cells;
       if (cells?.every((cell) => cell === undefined)) this.#columns.delete(keyOf([field]));
     }
@@ -243,7 +247,7 @@ class FieldCollector {
     for (const { field, dataset } of outputs) {
       const value = values.get(dataset);
       const cell = typeof value === "string" ? this.#keepText(value, value.length) : value;
-      // A complex number is no single value, and is in the container as its dataset.
+      // A complex number has no cell. The container stores it only as a dataset.
       if (cell === undefined || cell === unstorable) continue;
       const column = this.#columnOf([field]);
       if (column !== undefined) column.cells[at] = cell;
@@ -298,7 +302,7 @@ class FieldCollector {
     return { elements: this.#readAgain({ ...file, content: undefined }, index, { shape, dtype }) };
   }
 
-  /** For an array that does not lie in its file as HDF5 has it, and is not kept in memory. */
+  /** Returns a source that re-reads an array which is neither kept in memory nor stored in HDF5's byte layout. */
   #readAgain(file: ObjectFile, index: number, kind: Omit<ElementSource, "read">): ElementSource {
     const read = (at: number, into: Uint8Array) => {
       if (this.#reread?.of !== kind) {

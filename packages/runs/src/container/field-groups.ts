@@ -1,5 +1,5 @@
-// The groups `results` and `results_present` of a container: a dataset for each field of the objects that
-// calls returned. Reads no files.
+// Builds the container's groups `results` and `results_present`, with one dataset for each field of the
+// objects that calls returned.
 import {
   type Attributes,
   dataset,
@@ -16,7 +16,7 @@ import { fieldNames, keyOf, takeName } from "./fields.js";
 
 /** The calls of a container. */
 export interface CallAxis {
-  /** Name of their dimension. */
+  /** The name of the call dimension. */
   readonly dimension: string;
   /** 1 for each call that is done. */
   readonly completed: Uint8Array;
@@ -95,7 +95,7 @@ function memberOf(
 const elementsIn = (cell: Cell | undefined): ElementSource | undefined =>
   typeof cell === "object" && "elements" in cell ? cell.elements : undefined;
 
-/** Arrays of one kind can be stacked without converting a number. */
+/** Returns a key that is equal for arrays that can be stacked without converting numbers. */
 function stackKind(cell: Cell): string | undefined {
   const { dtype, shape } = elementsIn(cell) ?? {};
   return dtype && `${textWidth(dtype) === undefined ? dtype : "text"}[${shape}]`;
@@ -114,7 +114,7 @@ function memberOfCall(cell: Cell): Member {
   return dataset({ ...array, shape: [] }, { attributes: encoding });
 }
 
-/** Single values in the one type that holds them all; JSON where there is none. */
+/** Converts scalars to an array of a type that fits them all, or to JSON strings if there is no such type. */
 function columnOf(cells: Cells): { readonly array: NDArray; readonly encoding: Attributes } {
   const are = (test: (cell: Cell) => boolean) => cells.every((c) => c === undefined || test(c));
   const as = (dtype: NDArray["dtype"], data: NDArray["data"], encoding: Attributes = {}) => ({
@@ -139,7 +139,7 @@ function columnOf(cells: Cells): { readonly array: NDArray; readonly encoding: A
 const isInt64 = (cell: Cell): boolean =>
   typeof cell === "bigint" ? BigInt.asIntN(64, cell) === cell : Number.isSafeInteger(cell);
 
-/** With `NaN` and `Infinity` as Python reads them. */
+/** Formats a cell as JSON, with `NaN` and `Infinity` as Python's parser accepts them. */
 function json(cell: Cell): string {
   if (typeof cell === "object") return (cell as { readonly json: string }).json;
   return typeof cell === "string" ? JSON.stringify(cell) : String(cell);

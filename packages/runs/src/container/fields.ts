@@ -1,11 +1,10 @@
-// Takes values apart into fields, and names them: the rule that the container and the table share.
-// Reads no files.
+// Flattens values into named fields, in the same way for the container and the table.
 import { convert, type NDArray } from "@acme/hdf5";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { rawNumber } from "../inputs/call-layout.js";
 import { resultLimits } from "../limits.js";
 
-/** A part of a value that is not taken apart any further. */
+/** A leaf of a flattened value. */
 export interface Field {
   /** The names that lead to it: `["scores", "f1"]`. */
   readonly path: readonly string[];
@@ -14,14 +13,14 @@ export interface Field {
 
 export type Scalar = number | bigint | boolean | string;
 
-/** Tells fields apart, whatever characters their names have. */
+/** Returns a unique key for a field, whatever characters its names contain. */
 export const keyOf = (path: readonly string[]): string => JSON.stringify(path);
 
 /**
- * The fields of a plain object, and of plain objects inside it; any other value is one field. So is an
- * object that is empty, contains itself, or has so many names that they must be data.
+ * Flattens nested plain objects into fields. Any other value is a single field, as is an object that is
+ * empty, is circular, or has so many keys that they must be data.
  *
- * @param path - of the value itself
+ * @param path - the path of `value` itself
  */
 export function fieldsOf(value: unknown, path: readonly string[] = []): Field[] {
   const fields: Field[] = [];
@@ -41,7 +40,10 @@ const isRecord = (value: unknown): value is Record<string, unknown> =>
 
 const viewNames = new Set(["data", "shape", "dtype", "stride", "strides", "offset", "order"]);
 
-/** `{ data, shape }`. A plain object with other fields besides is not one, or those would be lost. */
+/**
+ * Whether a value is an array given as `{ data, shape }`. A plain object with unrelated fields is not,
+ * since they would be lost.
+ */
 export function isArrayView(value: unknown): value is Pick<NDArray, "data" | "shape"> {
   const { data, shape } = Object(value) as Partial<NDArray>;
   if (!isList(data) || !isList(shape)) return false;
@@ -55,7 +57,7 @@ export function scalarOf(value: unknown): Scalar | undefined {
   return isScalar ? (value as Scalar) : rawNumber(value);
 }
 
-/** The only element of an array; undefined if it has more or none, as a complex number has. */
+/** Returns the only element of an array. Undefined for any other size, and for a complex number. */
 export function onlyElement(array: NDArray): Scalar | undefined {
   if (array.data.length !== 1) return undefined;
   const [element] = (array.dtype === "float16" ? convert(array, "float64") : array).data;
@@ -66,10 +68,10 @@ export function onlyElement(array: NDArray): Scalar | undefined {
 }
 
 /**
- * A name of its own for each field. One whose key will do as it is keeps that, also if a nested field
- * comes first and would get the same: `{ "val.loss": 5 }` before `{ val: { loss: 1 } }`.
+ * Returns a unique name for each field. A top-level key that is already a valid name has priority, so `{
+ * "val.loss": 5 }` keeps its name even if `{ val: { loss: 1 } }` comes first.
  *
- * @param nameOf - the name that a field gets unless another one has it
+ * @param nameOf - returns a field's preferred name
  */
 export function fieldNames(
   paths: readonly Field["path"][],
@@ -80,7 +82,7 @@ export function fieldNames(
   return paths.map((path) => (isOwn(path) ? nameOf(path) : takeName(nameOf(path), taken)));
 }
 
-/** Takes a name that nobody has: the wanted one, else with `_2`, `_3`, … */
+/** Reserves and returns an unused name: `wanted`, with `_2`, `_3`, … appended if necessary. */
 export function takeName(wanted: string, taken: Set<string>): string {
   let name = wanted;
   for (let n = 2; taken.has(name); n++) name = `${wanted}_${n}`;

@@ -1,5 +1,4 @@
-// The results that a container holds itself, of which it may have the only copy. Reads what
-// `container.ts` writes, by the positions of the calls. Changes nothing.
+// Reads results by position from a container written by `container.ts`, which may hold their only copy.
 
 import {
   type DatasetSummary,
@@ -15,26 +14,26 @@ import type { StoredRun } from "../records/run-file.js";
 import { wholeAttribute } from "./container.js";
 import { StackedReader } from "./stacked-reader.js";
 
-/** Only views have elements that are in no one place. */
+/** Whether a container has links or a virtual dataset. Only a virtual `result_0` is not contiguous. */
 export const refersToFiles = ({ hasLinks, datasets }: FileSummary): boolean =>
   hasLinks || datasets.some(({ name, contiguous }) => name === "result_0" && !contiguous);
 
-/** What reads the arrays of single calls. */
+/** Readers for the arrays of individual calls. */
 interface Readers {
   readonly groups: GroupIndex | undefined;
   readonly stacked: StackedReader | undefined;
 }
 
 export class HeldResults {
-  /** It has the result of every call. */
+  /** Whether the container holds the result of every call. */
   readonly isWhole: boolean;
-  /** Of calls that it has a place for. */
+  /** The number of calls in the container, finished or not. */
   readonly count: number;
   readonly #storedRun: StoredRun;
-  /** Undefined if it is whole. */
+  /** The `completed` mask. Undefined if the container holds all results. */
   readonly #completed: NDArray["data"] | undefined;
   readonly #holdsArrays: boolean;
-  /** Tells it from one that has replaced it. */
+  /** Identifies the container file, to detect when it is replaced. */
   readonly #stamp: string;
   #readers: Promise<Readers> | undefined;
 
@@ -49,7 +48,7 @@ export class HeldResults {
     this.#stamp = stampOf(storedRun.paths.container);
   }
 
-  /** Undefined unless there is a container of this run and revision, whose positions are its calls'. */
+  /** Opens the container. Returns undefined unless it is from this run and revision, since positions could differ. */
   static async open(storedRun: StoredRun): Promise<HeldResults | undefined> {
     const { run, paths } = storedRun;
     const summary = await inspectFile(paths.container, ["result_0", "completed"]);
@@ -62,12 +61,12 @@ export class HeldResults {
     return new HeldResults(storedRun, summary, completed);
   }
 
-  /** Whether it shows a call as done: by its arrays, by its fields, or by a link. */
+  /** Whether the container marks a call as completed, with either a copy or a link. */
   shows(at: number): boolean {
     return this.isWhole ? at < this.count : this.#completed?.[at] === 1;
   }
 
-  /** Whether it has a copy of the arrays of a call. */
+  /** Whether the container has a copy of a call's arrays. */
   holds(at: number): boolean {
     return this.#holdsArrays && this.shows(at);
   }
@@ -92,7 +91,11 @@ export class HeldResults {
     return stacked ? [stacked.shapeAt(at), ...own] : own;
   }
 
-  /** Some arrays of a call. @throws Error if the container has been replaced */
+  /**
+   * Reads the named arrays of a call.
+   *
+   * @throws Error if the container has been replaced
+   */
   async arraysAt(at: number, names: readonly string[]): Promise<Map<string, NDArray>> {
     const { container } = this.#storedRun.paths;
     const { stacked } = await this.readers();

@@ -1,5 +1,5 @@
-// The fields of results that are in `.msgpack` and `.pickle` files. No code in them is loaded, and large
-// arrays are located instead of read.
+// Reads the fields of results stored in `.msgpack` and `.pickle` files. Code in them is never loaded, and
+// large arrays are only located, not read.
 
 import { asArray, type NDArray } from "@acme/hdf5";
 import {
@@ -19,11 +19,15 @@ import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
 
 /** A file with a value that HDF5 does not hold. */
 export interface ObjectFile extends StoredFile {
-  /** `result_1` if the value is one of several outputs; undefined if it is all that the call returned. */
+  /** The output's name, such as `result_1`. Undefined if the value is the call's whole result. */
   readonly output: string | undefined;
 }
 
-/** Those of one result. @param content - of the result's own file, which is then not opened */
+/**
+ * Returns the object files of one result.
+ *
+ * @param content - the bytes of the result's main file, which then need not be opened
+ */
 export function objectFiles(
   payload: string,
   written: WrittenResult,
@@ -40,12 +44,12 @@ export function objectFiles(
 export interface StoredFields {
   readonly fields: readonly Field[];
   readonly notes: readonly FieldNote[];
-  /** Memory that stands for a part of the file which was not read, and where that part begins. */
+  /** Maps the placeholder buffers of unread arrays to their offsets in the file. */
   readonly unread: ReadonlyMap<ArrayBufferLike, number>;
 }
 
 /**
- * @param options - `readsAll`: also large arrays
+ * @param options - set `readsAll` to read large arrays too
  * @throws errors of the file system; other errors if the file is damaged
  */
 export function readFields(
@@ -66,7 +70,10 @@ export function readFields(
   return { fields, notes: pickle ? readPickledNotes(pickle) : [], unread };
 }
 
-/** With the fields that Python has stored beside it in place of what cannot be read here. */
+/**
+ * Decodes a pickle. Objects that only Python can read are replaced by the plain fields that Python stored
+ * with them.
+ */
 function pickledValue(pickle: Uint8Array): unknown {
   const fields = readPickledFields(pickle);
   const value = readPythonPickle(pickle);
@@ -80,13 +87,13 @@ function withFields(value: unknown, fields: unknown): unknown {
   return Object.fromEntries(entries);
 }
 
-/** @param unread - gets the frames that lie beyond the start of the file; undefined: they are read */
+/** @param unread - if given, frames beyond the first block of the file are recorded here instead of read */
 function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | undefined) {
   const frames = locateFrames(start).map((frame, k) => {
     const isNear = frame.at + frame.length <= start.bytes.length;
     if (frame.length === tupleFrame.length) return readPart(start, frame);
     if (k === 0 || isNear || unread === undefined) return readPart(start, frame);
-    // Memory that nobody touches costs nothing.
+    // This placeholder is never written to, so it uses no physical memory.
     const standIn = new Uint8Array(frame.length);
     unread.set(standIn.buffer, start.origin + frame.at);
     return standIn;
@@ -99,14 +106,14 @@ function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | 
 
 const isNothing = (value: unknown): boolean => value === undefined || value === null;
 
-/** NumPy's arrays without dimensions are single values. */
+/** Converts a zero-dimensional NumPy array to a scalar. */
 function withoutDimensions(value: unknown): unknown {
   if (!isArrayView(value) || value.shape.length > 0) return value;
   const array = arrayIn(value);
   return (array && onlyElement(array)) ?? value;
 }
 
-/** @returns undefined for a value that is no array of one shape and type */
+/** Converts a value to an array. Returns undefined unless it has a regular shape and a single type. */
 export function arrayIn(value: unknown): NDArray | undefined {
   return orElse(() => asArray(value), undefined);
 }

@@ -1,5 +1,4 @@
-// Reads the results of single calls back from the array `result_0` of a container that holds it.
-// Which calls have a result is not known here.
+// Reads the results of individual calls from the stacked array `result_0` of a container.
 import {
   arrayOfBytes,
   type DatasetSummary,
@@ -19,17 +18,17 @@ interface StoredStack {
   readonly path: string;
   readonly whole: DatasetSummary;
   readonly layout: ResultLayout;
-  /** Of each result, where they differ. */
+  /** The length of each result, if lengths vary. */
   readonly lengths: NDArray | undefined;
 }
 
 export class StackedReader {
-  /** So many neighbours may be read together. */
+  /** How many consecutive calls may be read together. */
   readonly callsAtOnce: number;
   readonly #stack: StoredStack;
   readonly #dtype: Dtype;
   readonly #elementBytes: number;
-  /** Of one result, padded. */
+  /** The shape of one result, including padding. */
   readonly #slot: readonly number[];
   readonly #growsAt: number;
 
@@ -52,7 +51,7 @@ export class StackedReader {
     this.callsAtOnce = storageLimits.stackBytes / (sizeOf(this.#slot) * this.#elementBytes);
   }
 
-  /** Of what one call returned, which may be shorter than the others. */
+  /** Returns the shape of one call's result, without padding. */
   shapeAt(position: number): readonly number[] {
     const length = this.#stack.lengths?.data[position];
     return length === undefined ? this.#slot : this.#slot.with(this.#growsAt, Number(length));
@@ -64,13 +63,14 @@ export class StackedReader {
     const { shape, contiguous } = whole;
     const { stackAt } = layout;
     const [first = 0, last = 0] = [positions[0], positions.at(-1)];
-    // Each result is one piece of this size for every index of the dimensions in front of the calls.
+    // A result has one contiguous piece of this size for each index of the dimensions before the call
+    // dimension.
     const pieceBytes = sizeOf(shape.slice(stackAt + 1)) * this.#elementBytes;
     const rows = sizeOf(shape.slice(0, stackAt));
     const strideBytes = (shape[stackAt] as number) * pieceBytes;
     const spanBytes = (last - first + 1) * pieceBytes;
     const results = positions.map(() => Buffer.alloc(rows * pieceBytes));
-    // Several rows in one read: with the calls as the last dimension a row is a single element.
+    // Read several rows at once, because a piece is a single element if calls are the last dimension.
     const together = Math.max(
       1,
       Math.min(rows, Math.floor(storageLimits.blockBytes / (strideBytes || 1))),

@@ -1,28 +1,31 @@
-// What a plan knows of files: those that calls name, and what they were and are.
-// Reads no files.
+// Types that describe a run's input files to the plan: which files calls name, and their past and present
+// versions.
 import type { FileTable, FileVersion } from "./file-versions.js";
 import type { Observations } from "./observations.js";
 
 /** Files that a call is known to depend on before it runs. Many calls may share one group. */
 export interface FileGroup {
   /**
-   * `named`: by an argument; `folder`: in a folder that an argument names; `needed`: declared; `code`: named
-   * by the fixed words of a command, or loaded with a function, and no script.
+   * - `named`: an argument names the file.
+   * - `folder`: an argument names the folder that contains it.
+   * - `needed`: it is declared with `needs`.
+   * - `code`: it is not a script, but is named by a command's constant arguments or loaded with the
+   *   function.
    */
   readonly kind: "named" | "folder" | "needed" | "code";
   readonly files: readonly string[];
-  /** The key under which the names of these files are a version of their own, for a folder or glob. */
+  /** For a folder or glob, the key under which its list of file names is versioned. */
   readonly listing?: string | undefined;
 }
 
 /** The key of the listing of a folder that an argument names. */
 export const folderListing = (folder: string): string => `${folder}/*`;
 
-/** What the files of a run were and are. */
+/** The recorded and current state of a run's files. */
 export interface FileFacts {
   readonly table: FileTable;
   readonly observations: Observations;
-  /** As they are now; undefined for one that has vanished. */
+  /** The current version of each file. Undefined for a deleted file. */
   readonly present: ReadonlyMap<string, FileVersion | undefined>;
   /** When a call of the run may last have been running. */
   readonly activeUntilMs: number;
@@ -34,7 +37,7 @@ export interface FileFacts {
 export interface Fingerprint {
   readonly id: number;
   readonly revision: number;
-  /** When its call ended. */
+  /** When the call ended. */
   readonly endedMs: number;
   readonly groups: readonly FileGroup[];
 }

@@ -1,28 +1,28 @@
-// The versions of the files that a run depends on: which one each revision of its plan was accepted with,
-// and the hashes of the others that were seen. Reads no files.
+// Tracks the versions of the files that a run depends on: the version that each revision was accepted with,
+// and the hashes of other versions that were seen.
 
-/** What tells one version of a file from another without reading it. */
+/** Metadata that distinguishes versions of a file without reading it. */
 export interface FileStamp {
   readonly bytes: number;
   readonly mtimeMs: number;
   /**
-   * These two notice files that were swapped, or restored with their times. Older runs lack both,
-   * and `ino` is left out on file systems where it differs between hosts.
+   * The inode and ctime reveal files that were swapped, or restored with their mtime. Older runs lack both,
+   * and `ino` is omitted on file systems where it differs between hosts.
    */
   readonly ino?: number | undefined;
   readonly ctimeMs?: number | undefined;
-  /** Of the whole content; undefined while nobody has read it. */
+  /** The hash of the content. Undefined until the file has been hashed. */
   readonly sha256?: string | undefined;
 }
 
 export interface FileVersion extends FileStamp {
-  /** The first revision that was accepted with it; undefined if it is kept only for its hash. */
+  /** The first revision accepted with this version. Undefined if the version is kept only for its hash. */
   readonly from?: number | undefined;
-  /** Of a folder: the files in it, relative to it. */
+  /** For a folder, the relative paths of its files. */
   readonly names?: readonly string[] | undefined;
 }
 
-/** Whether a stamp stands for a file that a call tried to open when there was none. */
+/** Whether a stamp records that a call tried to open a file that did not exist. */
 export const wasAbsent = ({ bytes }: FileStamp): boolean => bytes < 0;
 
 export const hasSameSizeAndTime = (a: FileStamp, b: FileStamp | undefined): boolean =>
@@ -34,7 +34,7 @@ export const isUntouched = (before: FileStamp, now: FileStamp | undefined): bool
   (before.ctimeMs === undefined || before.ctimeMs === now?.ctimeMs) &&
   (before.ino === undefined || now?.ino === undefined || before.ino === now.ino);
 
-/** Hashes decide where both are known. Without them, a file that was only touched counts as changed. */
+/** Compares hashes if both are known. Without them, a file that was only touched counts as changed. */
 export function hasSameContent(before: FileVersion, now: FileVersion): boolean {
   if (before.names && now.names) return before.names.join("\0") === now.names.join("\0");
   return before.sha256 && now.sha256 ? before.sha256 === now.sha256 : isUntouched(before, now);
@@ -43,10 +43,13 @@ export function hasSameContent(before: FileVersion, now: FileVersion): boolean {
 export type FileEntries = readonly (readonly [path: string, versions: readonly FileVersion[]])[];
 
 export class FileTable {
-  /** It differs from what was last stored. */
+  /** True if the table has unsaved changes. */
   isChanged = false;
   readonly #versions: Map<string, FileVersion[]>;
-  /** Hashes that nobody asks for belong to versions that no result has and no file is. */
+  /**
+   * The hashed versions that were looked up. Other hashes match no result or current file, and need not be
+   * stored.
+   */
   readonly #inUse = new Set<FileVersion>();
 
   constructor(entries: FileEntries = []) {
@@ -54,8 +57,8 @@ export class FileTable {
   }
 
   /**
-   * The version that the calls of a revision started from. For a file that has been watched only since a
-   * later revision, the first one known.
+   * Returns the version that a revision's calls started from, or the earliest known version if the file was
+   * first watched in a later revision.
    */
   at(path: string, revision: number): FileVersion | undefined {
     const versions = this.#versions.get(path);
@@ -69,14 +72,14 @@ export class FileTable {
     return this.at(path, Number.POSITIVE_INFINITY);
   }
 
-  /** Makes a version that of a revision, and of those after it. */
+  /** Records a version as current from revision `from` onwards. */
   accept(path: string, version: FileVersion, from: number): void {
     const others = (this.#versions.get(path) ?? []).filter((one) => one.from !== from);
     this.#versions.set(path, [...others, { ...version, from }]);
     this.isChanged = true;
   }
 
-  /** The same stamp, or the known version that has it, with its hash. */
+  /** Adds the hash to a stamp, if a known version has the same stamp. */
   withHash(path: string, stamp: FileStamp): FileStamp {
     if (stamp.sha256 !== undefined) return stamp;
     const known = this.#versions.get(path)?.find((one) => one.sha256 && isUntouched(one, stamp));
@@ -88,12 +91,12 @@ export class FileTable {
     return hashed;
   }
 
-  /** Whether only its hash can tell that a file differs from all versions that are known. */
+  /** Whether a hashed version has the same size, so that only hashing can show whether the file has changed. */
   mayHaveContentOf(path: string, { bytes }: FileStamp): boolean {
     return this.#versions.get(path)?.some((one) => one.sha256 && one.bytes === bytes) === true;
   }
 
-  /** Keeps the hash of a version. */
+  /** Records the hash of a version. */
   learn(path: string, stamp: FileStamp): void {
     const before = this.#versions.get(path) ?? [];
     const versions = before.map((one) => (isUntouched(one, stamp) ? { ...one, ...stamp } : one));
@@ -103,7 +106,7 @@ export class FileTable {
     this.isChanged = true;
   }
 
-  /** What is worth storing. */
+  /** Returns the entries to store: accepted versions, and hashes that are still in use. */
   entries(): FileEntries {
     const isKept = (one: FileVersion) => one.from !== undefined || this.#inUse.has(one);
     return [...this.#versions]

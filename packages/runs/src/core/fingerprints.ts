@@ -1,6 +1,5 @@
-// Compares what a result was made from with the files as they are now. The plan of its revision has the
-// versions that its call started from; what its worker has recorded corrects and extends them.
-// Reads no files.
+// Compares the file versions that a result was computed from with the current files. The file table has the
+// versions at the time of the result's plan, and the worker's observations correct and extend them.
 import { getOrInsert } from "@acme/runtime/values";
 import type { FileFacts, FileGroup, Fingerprint } from "./file-facts.js";
 import {
@@ -16,12 +15,12 @@ import { RunOutputs } from "./run-outputs.js";
 
 export interface FileChange {
   readonly path: string;
-  /** Such a change has always stopped a plain resume. Any other only warns there. */
+  /** If true, the change blocks a resume without `update`. Otherwise it only causes a warning. */
   readonly isStrict: boolean;
 }
 
 export class Fingerprints {
-  /** Files that some result was made from, and that are gone. */
+  /** Input files of existing results that have since been deleted. */
   readonly vanished = new Set<string>();
   readonly outputs: RunOutputs;
   readonly #facts: FileFacts;
@@ -41,7 +40,7 @@ export class Fingerprints {
     return !this.outputs.has(path) && (kind !== "folder" || !this.#facts.isIgnored(path));
   }
 
-  /** Nearly every result: nothing was recorded of its call, and each file that it names is untouched. */
+  /** A fast check for the common case: the call has no observations, and every file that it names is untouched. */
   hasSameFiles({ id, revision, groups }: Fingerprint): boolean {
     const { observations, table, present } = this.#facts;
     const isSame = ({ files, listing }: FileGroup) => {
@@ -51,7 +50,7 @@ export class Fingerprints {
     return observations.of(id, revision) === undefined && groups.every(isSame);
   }
 
-  /** A data file that is not what it was for this result; a strict change before any other. */
+  /** Returns a data file that has changed since this result was computed, preferring a strict change. */
   fileChange(print: Fingerprint): FileChange | undefined {
     const groups = print.groups.filter(({ kind }) => kind !== "code");
     const named = this.#namedChange({ ...print, groups });
@@ -63,7 +62,7 @@ export class Fingerprints {
     return path === undefined ? undefined : { path, isStrict: false };
   }
 
-  /** The same of the files that belong to the code, such as a command's configuration. */
+  /** Like `fileChange`, for files that count as code, such as a command's configuration. */
   codeChange(print: Fingerprint): FileChange | undefined {
     const groups = print.groups.filter(({ kind }) => kind === "code");
     return groups.length === 0 ? undefined : this.#namedChange({ ...print, groups });
@@ -75,11 +74,11 @@ export class Fingerprints {
     for (const group of groups) {
       for (const change of this.#changesIn(group, revision)) {
         const read = atStart.get(change.path);
-        // The file had been changed already when the call started.
+        // Ignore a change that happened before the call started.
         if (read !== undefined && !this.#differs(change.path, read)) continue;
         if (change.isStrict) return change;
         first ??= change;
-        // A plain resume is never stopped by a folder, which may have thousands of changes.
+        // Changes in a folder are never strict, and there may be thousands, so the first one is enough.
         if (group.kind === "folder") break;
       }
     }
@@ -129,7 +128,7 @@ export class Fingerprints {
     const then = new Set(before.names);
     const now = new Set(this.#facts.present.get(listing)?.names);
     const counts = (name: string) => this.counts(folder + name, group);
-    // A folder that was made for the outputs is no input, whatever else is put there later.
+    // A folder that was created for outputs is not an input, whatever else is put there later.
     if (![...then].some(counts) && group.files.some((one) => this.outputs.has(one)))
       return undefined;
     const name = [...then, ...now].find((one) => then.has(one) !== now.has(one) && counts(one));
@@ -144,7 +143,7 @@ export class Fingerprints {
     return false;
   }
 
-  /** @param isNamed - the user cannot exclude such a file */
+  /** @param isNamed - whether an argument names the file, in which case the user cannot ignore it */
   #hasChanged(
     [path, version]: FileRead,
     { revision }: ObservedCall,
@@ -153,12 +152,16 @@ export class Fingerprints {
     const { observations, present, isIgnored } = this.#facts;
     if (this.outputs.isScratch(path) || (isIgnored(path) && !isNamed?.(path))) return false;
     if (!observations.wrote.has(path)) return this.#differs(path, version);
-    // Another call has written it, as a cache. Several may have done so at the same time, which is no change.
+    // The file is a cache written by calls, perhaps by several at once. Only a write after they ended is a
+    // change.
     const isLater = Math.floor(present.get(path)?.mtimeMs ?? 0) > this.outputs.lastEndOf(revision);
     return isLater && this.#differs(path, version);
   }
 
-  /** Of a file that the call has opened or written itself, earlier versions do not matter. */
+  /**
+   * Returns a changed file that an earlier call of the same process loaded, unless this call opened or
+   * wrote it itself.
+   */
   #lastingChange(call: ObservedCall, own: readonly FileRead[] = call.reads): string | undefined {
     for (const [ofProcess, count] of call.lasting) {
       const changed = getOrInsert(this.#ofProcesses, ofProcess, () =>
@@ -173,7 +176,10 @@ export class Fingerprints {
     return undefined;
   }
 
-  /** A file that another call has written stands for the shared files that this other call had read. */
+  /**
+   * Finds an indirect change: a call that reads a cache file also depends on the lasting files of the call
+   * that wrote it.
+   */
   #changeBehindCache(call: ObservedCall): string | undefined {
     const { observations, isIgnored } = this.#facts;
     for (const [path] of observations.wrote.size === 0 ? [] : call.reads) {
@@ -186,7 +192,7 @@ export class Fingerprints {
     return undefined;
   }
 
-  /** A module that is not what it was in a revision. One that was first imported later counts too. */
+  /** Returns a module that has changed since a revision, including modules first imported in later revisions. */
   changedModule(revision: number): string | undefined {
     if (this.#ofModules.has(revision)) return this.#ofModules.get(revision);
     const { observations, present } = this.#facts;

@@ -1,58 +1,60 @@
-// Matches the calls of a map with those of the run in its folder by their keys, and numbers the new
-// ones. Pure: it knows neither arguments nor files.
+// Matches the calls of a map with those of the stored run by their keys, and assigns numbers to new calls.
 import { addTo } from "@acme/runtime/values";
 
 /** A call whose arguments are no longer among the inputs. Its result stays until `tidy`. */
 export interface RemovedCall {
   readonly id: number;
   readonly key: string;
-  /** The last revision of the inputs that had it. */
+  /** The last revision that included this call. */
   readonly revision: number;
 }
 
-/** Which calls a run has. A number is given once, and never to other arguments. */
+/** The calls of a run. A call's number is never reused for other arguments. */
 export interface CallList {
-  /** The `taskId` of each call, by position; undefined: it is the position. */
+  /** The number (`taskId`) of each call, by position. Undefined if numbers equal positions. */
   readonly ids?: readonly number[] | undefined;
-  /** Kept only where the inputs are too large to be stored, and keys cannot be made from them. */
+  /** The calls' keys. Stored only if the inputs, from which they are normally derived, are too large to store. */
   readonly keys?: readonly string[] | undefined;
   readonly removed: readonly RemovedCall[];
-  /** The calls that had no valid result when the plan was accepted: no older result of theirs counts. */
+  /**
+   * The calls that had no valid result when the plan was accepted. Their results from earlier revisions are
+   * invalid.
+   */
   readonly pending?: readonly number[] | undefined;
-  /** Calls whose results are never valid if they are older than that revision, as after `redo`. */
+  /** Calls whose results must be from at least the given revision, for example after `redo`. */
   readonly forced?: readonly (readonly [id: number, revision: number])[] | undefined;
 }
 
 export const taskIdAt = ({ ids }: CallList, position: number): number =>
   ids?.[position] ?? position;
 
-/** For records that name a call by its position: its number too, if that is another. */
+/** Returns `{ taskId }` if a call's number differs from its position, for records that give the position. */
 export function otherTaskId(calls: CallList, position: number): { readonly taskId?: number } {
   const taskId = taskIdAt(calls, position);
   return taskId === position ? {} : { taskId };
 }
 
-/** The calls of the run before. */
+/** The calls of the stored run, before the update. */
 export interface EarlierCalls extends CallList {
   readonly keys: readonly string[];
-  /** Other keys of the same calls: with the paths of a project that has moved. */
+  /** Alternative keys for the same calls, with paths adjusted because the project has moved. */
   readonly movedKeys?: readonly string[] | undefined;
   readonly revision: number;
 }
 
 export interface MatchedCalls extends CallList {
-  /** Numbers of the calls that the run never had. */
+  /** The numbers of the calls that are new to the run. */
   readonly added: ReadonlySet<number>;
-  /** Calls that had been removed and are back, with the last revision that had them. */
+  /** Previously removed calls that are in the inputs again, with the last revision that included them. */
   readonly returned: ReadonlyMap<number, number>;
-  /** Numbers of the calls that the run had until now. */
+  /** The numbers of the calls that this map removes from the run. */
   readonly dropped: readonly number[];
-  /** The first position that has another call than before; undefined if there is none. */
+  /** The first position whose call has changed, or undefined if there is none. */
   readonly firstChanged: number | undefined;
 }
 
 /**
- * Equal arguments match by occurrence: the second call with them is the second of before.
+ * Matches calls by key. Calls with equal arguments are matched in order of occurrence.
  *
  * @param formerKeys - the keys that an earlier version of acme gave the same calls
  */

@@ -1,5 +1,5 @@
-// Adds up what workers have recorded: which files each result was made from, which files the run itself
-// writes, and which calls have started again. Reads no files.
+// Aggregates the workers' observations: which files each result was computed from, which files the run
+// itself writes, and which calls have been restarted.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   anyCall,
@@ -9,27 +9,27 @@ import {
   type PythonEnvironment,
 } from "./observed-lines.js";
 
-/** What the successful attempts of a call have read. There are several if a worker was lost. */
+/** The files used by the successful attempts of a call. There may be several attempts if a worker was lost. */
 export interface ObservedCall {
   readonly revision: number;
   readonly named: FileRead[];
   readonly reads: FileRead[];
-  /** The lasting files of its process, and how many of them there were when it ended. */
+  /** The lasting files of the call's process, and how many of them had been loaded when the call ended. */
   readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
-  /** The files that it wrote, or may have. */
+  /** The files that the call wrote or may have written. */
   readonly outputs: string[];
 }
 
-/** Who has seen a file change. */
+/** The calls during which a file changed. */
 interface Changes {
-  /** The revision in which each call saw it last. */
+  /** For each call number, the last revision in which the call saw the file change. */
   readonly calls: Map<number, number>;
-  /** One call has seen it in two revisions, which is no coincidence. */
+  /** True if one call saw it change in two revisions, which shows that the call writes it. */
   isRepeated: boolean;
 }
 
 export class Observations {
-  /** By the number of the call, for its latest revision. */
+  /** The observations from each call's latest revision, by call number. */
   readonly calls = new Map<number, ObservedCall>();
   /** By revision: the hashes that each module had. */
   readonly modules = new Map<number, Map<string, Set<string>>>();
@@ -41,7 +41,7 @@ export class Observations {
   readonly commonOutputs = new Set<string>();
   readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
   readonly #lasting = new Map<string, FileRead[]>();
-  /** By call and revision: the attempts that may have written something. */
+  /** The number of attempts that may have written files, by call number and revision. */
   readonly #starts = new Map<number, Map<number, number>>();
 
   add(line: ObservedLine): void {
@@ -98,13 +98,13 @@ export class Observations {
     }
   }
 
-  /** What a result was made from, if anything was recorded. */
+  /** Returns the observations for a result, if any were recorded. */
   of(id: number, revision: number): ObservedCall | undefined {
     const call = this.calls.get(id);
     return call?.revision === revision ? call : undefined;
   }
 
-  /** Whether a later attempt may have rewritten the files that a result of this revision has made. */
+  /** Whether the call was started again in a later revision, and so may have overwritten its output files. */
   hasRestarted(id: number, revision: number): boolean {
     if ((this.calls.get(id)?.revision ?? 0) > revision) return true;
     return [...(this.#starts.get(id) ?? [])].some(
@@ -118,7 +118,7 @@ export class Observations {
     for (const reads of this.#lasting.values()) yield* reads;
   }
 
-  /** Each version of a named file that a call started from, and that its plan may not have had. */
+  /** Yields the versions of named files that calls started from, where these may differ from the plan's. */
   *namedReads(): Generator<FileRead> {
     for (const { named } of this.calls.values()) yield* named;
   }

@@ -1,11 +1,10 @@
-// What workers record of their calls, a line of JSON each, before they publish the results.
-// Only types, which both the writers and the readers of these lines need.
+// The types of the observations that workers record, as one line of JSON each, before they publish results.
 import type { FileStamp } from "./file-versions.js";
 
 /** A file that was read, and its version at that moment. */
 export type FileRead = readonly [path: string, version: FileStamp];
 
-/** A Python installation, as far as a process has imported it. */
+/** A Python installation, with the packages that a process has imported. */
 export interface PythonEnvironment {
   readonly version: string;
   /** The folder of the installation or virtual environment. */
@@ -16,11 +15,14 @@ export interface PythonEnvironment {
 interface OfCall {
   /** The number of the call. */
   readonly i: number;
-  /** The revision of the plan under which it ran. */
+  /** The revision under which the call ran. */
   readonly revision: number;
 }
 
-/** `started`: it may now rewrite the files that its old result made. `untouched`: it failed and has not. */
+/**
+ * `started` means that the call may now overwrite its earlier output files. `untouched` cancels that: it
+ * wrote nothing.
+ */
 export interface StartLine extends OfCall {
   readonly state: "started" | "untouched";
 }
@@ -29,29 +31,29 @@ export interface StartLine extends OfCall {
 export interface FilesLine extends OfCall {
   readonly state: "succeeded" | "failed";
   readonly cwd: string;
-  /** Files that it names, and that may have changed between the plan and its start. */
+  /** Files named by the call that may have changed between planning and its start. */
   readonly named?: readonly FileRead[];
-  /** Files that Python opened for it. */
+  /** Files that Python opened during the call. */
   readonly reads?: readonly FileRead[];
-  /** The Python process that made it; the lines of a process are in the order of its calls. */
+  /** The id of the Python process that ran the call. A process's lines are in call order. */
   readonly process?: string | undefined;
-  /** Files that also count for all later calls of that process, which may have kept their content. */
+  /** Files on which all later calls of the process also depend, because it may have cached their content. */
   readonly lasting?: readonly FileRead[];
   /** The user's modules that the process has imported since its last line. */
   readonly modules?: readonly (readonly [path: string, sha256: string])[];
   readonly environment?: PythonEnvironment | undefined;
-  /** Files that it certainly wrote. */
+  /** Files that the call is known to have written. */
   readonly wrote?: readonly string[];
-  /** Files that came into being while it ran. */
+  /** Files that were created while the call ran. */
   readonly appeared?: readonly string[];
-  /** Files that changed while it ran, by its doing or by somebody else's. */
+  /** Files that changed while the call ran, whether or not the call changed them. */
   readonly changed?: readonly string[];
 }
 
 export type ObservedLine = StartLine | FilesLine;
 
-/** Stands for the number of a call where a change is known only of the run as a whole. */
+/** A placeholder call number, for a change that can only be attributed to the run as a whole. */
 export const anyCall = -1;
 
-/** The same where so few files have changed that somebody has probably edited them. */
+/** Like `anyCall`, but used when so few files changed that a person probably edited them. */
 export const anyEditor = -2;

@@ -1,11 +1,11 @@
-// Says how a map differs from the run in its folder: as a plan, and as the reason for a refusal.
-// Pure: it is told the differences, and finds none itself.
+// Formats the differences between a map and its stored run, for plan summaries and for errors that refuse a
+// resume.
 
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
 import type { CallsByReason, Plan } from "./plan-types.js";
 
-/** `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)` */
+/** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
 export function planText({ kept, added, unfinished, removed, outdated }: Plan): string {
   const count = [...outdated.values()].reduce((sum, ids) => sum + ids.length, 0);
   const why = count === 0 ? "" : ` (${firstOf([...outdated.keys()], "; ")})`;
@@ -16,7 +16,7 @@ export function planText({ kept, added, unfinished, removed, outdated }: Plan): 
   ].join(", ");
 }
 
-/** `data/sub-07.nii changed: call 7` */
+/** Formats each reason with its calls, as in `data/sub-07.nii changed: call 7`. */
 export const reasonTexts = (outdated: CallsByReason): string[] =>
   [...outdated].map(
     ([why, ids]) => `${why}: call${ids.length > 1 ? "s" : ""} ${firstOf(ids, ", ")}`,
@@ -32,7 +32,11 @@ export function firstOf(
   return more > 0 ? `${shown} and ${more} more` : shown;
 }
 
-/** The ways on after a refusal. @param isCode - the code is all that differs */
+/**
+ * Describes the user's options after a resume was refused.
+ *
+ * @param isCode - whether only the code differs
+ */
 export function updateText(reader: Reader, isCode: boolean): string {
   const [update, plan, accept, place] =
     reader === "shell" || reader === "python"
@@ -47,7 +51,7 @@ export function updateText(reader: Reader, isCode: boolean): string {
         ];
   const updating = `${update} to compute what differs (${plan} shows what), `;
   const keeping = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
-  // A cell is run again mostly because it was edited.
+  // In Python, suggest updating first, because a notebook cell is usually rerun after an edit.
   const ways = reader === "python" ? updating + keeping : keeping + updating;
   return `Give ${ways}or another ${place} to start from scratch.`;
 }

@@ -1,11 +1,10 @@
-// What a plan is made from, and what it says.
-// Only types.
+// The input and output types of `plan`.
 import type { FileFacts, FileGroup } from "./file-facts.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 
-/** The newest complete result of a call, whether or not it counts. */
+/** The newest complete result of a call, whether or not it is still valid. */
 export interface ResultFacts {
-  /** The revision of the plan under which it was made. */
+  /** The revision under which the result was computed. */
   readonly revision: number;
   readonly codeHash: string;
   /** When its call ended. */
@@ -14,75 +13,78 @@ export interface ResultFacts {
 
 /** What a run folder holds. */
 export interface CurrentState {
-  /** Of the last accepted plan. */
+  /** The revision of the last accepted plan. */
   readonly revision: number;
   readonly accepted: Pick<CallList, "pending" | "forced">;
-  /** By the numbers of their calls, also of removed ones. */
+  /** Results by call number, including those of removed calls. */
   readonly results: ReadonlyMap<number, ResultFacts>;
   readonly files: FileFacts;
-  /** No file has been recorded for the run yet, so its results are taken to be of the present ones. */
+  /** True if no file versions were recorded yet. Existing results are then assumed to match the current files. */
   readonly hasNoFileTable: boolean;
 }
 
 /** What a map asks for. */
 export interface DesiredState {
-  /** Of the calls that are known in advance. */
+  /** The number of calls that are known in advance. */
   readonly count: number;
   readonly calls: MatchedCalls;
   readonly code: {
     /** The `code_hash` of new results. */
     readonly version: string;
-    /** How that code differs from the last accepted. */
+    /** Describes how the code differs from the last accepted version. Undefined if it is the same. */
     readonly change: string | undefined;
-    /** How it differs from that of older results, if nobody has said that those may stay. */
+    /** Describes how the code differs from that of older results, unless the user has agreed to keep them. */
     readonly doubt: string | undefined;
   };
   /** The files that a call names or needs, by its position. */
   readonly groupsAt: (at: number) => readonly FileGroup[];
-  /** By position: says which declared output of a call has been deleted. */
+  /** By position, a message that names a declared output which has been deleted. */
   readonly missingProducts: ReadonlyMap<number, string>;
-  /** By position, for calls that return to the inputs: their declared outputs. */
+  /** By position, the declared outputs of calls that were removed earlier and are in the inputs again. */
   readonly products: ReadonlyMap<number, readonly string[]>;
   readonly update: boolean;
   readonly acceptsNewCode: boolean;
-  /** Every changed file stops a plain resume, also those that otherwise only cause a warning. */
+  /**
+   * If true, any changed file blocks a resume without `update`, even one that would normally only cause a
+   * warning.
+   */
   readonly isStrict?: boolean;
-  /** The calls have been made, so there is nothing to refuse: every change causes a warning. */
+  /** True when checking calls that have already run. Changes then cause warnings and never block. */
   readonly isReview?: boolean;
-  /** The numbers of calls to make again. */
+  /** The numbers of the calls that the user asked to recompute. */
   readonly redo: ReadonlySet<number>;
-  /** A path as messages show it. */
+  /** Formats a path for messages. */
   readonly shown: (path: string) => string;
-  /** An option as the user would write it. */
+  /** Formats an option as the user would write it. */
   readonly spell: (option: "needs" | "update" | "ignore") => string;
 }
 
-/** The numbers of calls, by a reason in words. */
+/** Call numbers, grouped by a human-readable reason. */
 export type CallsByReason = Map<string, number[]>;
 
 export interface Plan {
   /** How many calls keep their results. */
   readonly kept: number;
-  /** How many have arguments that the run never had. */
+  /** How many calls are new to the run. */
   readonly added: number;
-  /** How many the run had that failed, never ended, or were started again. */
+  /** How many existing calls failed, never finished, or were restarted. */
   readonly unfinished: number;
-  /** How many are no longer among the inputs. */
+  /** How many calls are no longer among the inputs. */
   readonly removed: number;
   /** The calls whose results are computed again. */
   readonly outdated: CallsByReason;
-  /** Results that are kept although they are outdated, for reasons that stop a plain resume. */
+  /** Outdated results that this plan would keep, and that therefore block a resume without `update`. */
   readonly blocking: CallsByReason;
-  /** The same for files of the code, whose changes the user may accept. */
+  /** Changes to code files that block a resume unless the user accepts them. */
   readonly blockingCode: readonly string[];
   readonly warnings: readonly string[];
-  /** The revisions that kept results are of. */
+  /** The revisions under which the kept results were computed. */
   readonly keptRevisions: ReadonlySet<number>;
-  /** What is stored with the plan when it is accepted. */
+  /** The numbers of the calls to compute. This and `forced` are stored when the plan is accepted. */
   readonly pending: readonly number[];
   readonly forced: readonly (readonly [id: number, revision: number])[];
-  /** The files whose present versions belong to it. */
+  /** The files whose current versions are recorded with this plan. */
   readonly newVersions: readonly string[];
-  /** Results have to be told from those of the last accepted plan, so this one needs a new revision. */
+  /** Whether this plan needs a new revision, to distinguish its results from those of the last accepted plan. */
   readonly isRevised: boolean;
 }

@@ -1,5 +1,4 @@
-// Says what makes the results doubtful that a plan keeps. It is told the doubts, and finds none itself.
-// Reads no files.
+// Formats warnings about results that a plan keeps although they may be outdated.
 import { getOrInsert } from "@acme/runtime/values";
 import type { PythonEnvironment } from "./observed-lines.js";
 import { firstOf, reasonTexts } from "./plan-text.js";
@@ -11,7 +10,7 @@ interface Doubts {
   readonly vanished: ReadonlySet<string>;
   /** Files that changed while calls ran, and are taken to be their output. */
   readonly guessedOutputs: readonly string[];
-  /** Those that the results were made in. */
+  /** The Python environments in which the kept results were computed. */
   readonly environments: readonly PythonEnvironment[];
 }
 
@@ -46,7 +45,7 @@ export function planWarnings(
   return warnings;
 }
 
-/** `numpy (1.26.4, 2.1.0)` */
+/** Lists the packages that were used in several versions, as in `numpy (1.26.4, 2.1.0)`. */
 function mixedVersions(environments: readonly PythonEnvironment[]): string[] {
   const versions = new Map<string, Set<string>>();
   for (const { version, packages } of environments) {

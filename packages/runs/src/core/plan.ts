@@ -1,6 +1,18 @@
-// Decides which results of a run are kept for a map, which calls are made, and why. Each plan compares the
-// fingerprints of the results anew, so a result that no call has replaced counts again after an undone edit.
-// Reads and changes nothing.
+// Compares a map with its stored run, and decides which results to keep and which calls to compute.
+//
+// Invariants:
+// - Planning is pure. The run changes only when the plan is accepted (`upkeep/accept-plan.ts`).
+// - Every call of the map is either kept or pending.
+// - A result is valid if its call is not pending, or if it was computed under the accepted revision.
+// - A plan that changes the validity of any result needs a new revision.
+// - Each plan compares fingerprints afresh, so undoing an edit makes an old result valid again. The
+//   exceptions are calls that have been restarted since, and forced calls, as after `redo`.
+// - Without `update`, an edit does not invalidate a result. It blocks the resume or causes a warning.
+//
+// Example: at revision 0, a run has results for subjects `a`, `b` and `c`, with the numbers 0 to 2. The
+// user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `matchCalls` gives `d` the
+// number 3. The plan keeps 0 and 2, lists 3 and 1 as pending, and is accepted as revision 1. The old result
+// of call 1 is now invalid, but stays on disk until the new one replaces it.
 
 import { addTo } from "@acme/runtime/values";
 import type { FileGroup, Fingerprint } from "./file-facts.js";
@@ -10,7 +22,7 @@ import { taskIdAt } from "./match-calls.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultFacts } from "./plan-types.js";
 import { planWarnings } from "./plan-warnings.js";
 
-/** Whether a result counts under the plan that was accepted with this revision and these pending calls. */
+/** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
 export const countsUnder = (
   accepted: { readonly revision: number; readonly pending: Pick<ReadonlySet<number>, "has"> },
   id: number,
@@ -21,12 +33,12 @@ export function plan(current: CurrentState, desired: DesiredState): Plan {
   return new Planner(current, desired).plan();
 }
 
-/** Why a result is not what the map would compute now. */
+/** A reason why a result is outdated. */
 interface Staleness {
   readonly reason: string;
-  /** `forced`: no undoing of edits helps. */
+  /** The kind of cause. A `forced` cause remains even if edits are undone. */
   readonly of: "forced" | "file" | "code";
-  /** What becomes of it when the result is kept. Another version of the function is refused elsewhere. */
+  /** The effect if the result is kept anyway. A changed function is `silent` here, because the caller refuses it. */
   readonly unheeded: "blocks" | "warns" | "silent";
 }
 
@@ -35,7 +47,7 @@ class Planner {
   readonly #desired: DesiredState;
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   readonly #forced: Map<number, number>;
-  /** By position; undefined for a call without a result. */
+  /** The fingerprint of each result, by position. Undefined for a call without a result. */
   readonly #prints: (Fingerprint | undefined)[] = [];
   readonly #files: Fingerprints;
   readonly #outdated: CallsByReason = new Map();
@@ -44,10 +56,10 @@ class Planner {
   readonly #doubtful: CallsByReason = new Map();
   readonly #pending: number[] = [];
   readonly #keptRevisions = new Set<number>();
-  /** Each group once, and whether a call that is to be made has it. */
+  /** All file groups, and whether a pending call uses each. */
   readonly #groups = new Map<FileGroup, boolean>();
   #unfinished = 0;
-  /** Some result is to count that does not now, or the other way round. */
+  /** True if this plan changes the validity of any result. */
   #changesResults = false;
 
   constructor(current: CurrentState, desired: DesiredState) {
@@ -58,7 +70,7 @@ class Planner {
     for (let at = 0; at < desired.count; at++) {
       const id = taskIdAt(desired.calls, at);
       const result = current.results.get(id);
-      // An earlier version knew of a removed call only the last revision that had it.
+      // For a removed call, older releases of acme recorded only the last revision that included it.
       const revision = Math.min(result?.revision ?? 0, desired.calls.returned.get(id) ?? Infinity);
       this.#prints.push(
         result && { id, revision, endedMs: result.endedMs, groups: desired.groupsAt(at) },
@@ -78,9 +90,10 @@ class Planner {
       }
     }
     const { newVersions, hasOtherFiles } = this.#newVersions();
-    // How many calls a generator has is not known, so some may be left.
+    // A generator's count is unknown and given as 0, so it may have calls left.
     const hasCalls = this.#pending.length > 0 || count === 0;
-    // Under the same revision, new results would count as made by both texts of an edited module.
+    // Changed code needs a new revision, or new results would be attributed to both versions of an edited
+    // module.
     const hasOtherCode =
       hasCalls && (code.change ?? this.#files.changedModule(this.#current.revision)) !== undefined;
     const { results } = this.#current;
@@ -117,7 +130,7 @@ class Planner {
     const hasCounted = result !== undefined && countsUnder(this.#accepted, id, result.revision);
     if (!print || !result || this.#current.files.observations.hasRestarted(id, result.revision)) {
       if (!calls.added.has(id)) this.#unfinished += 1;
-      // A worker that was given up may still deliver a result, which is not the one asked for.
+      // Force the call even without a result, because a worker presumed lost may still deliver an old one.
       if (redo.has(id)) this.#force(id);
       if (hasCounted) this.#changesResults = true;
       return false;
@@ -155,14 +168,15 @@ class Planner {
     else addTo(this.#blocking, reason, id);
   }
 
-  /** The first that a plan acts on is the reason that it gives. */
+  /** Lists the reasons why a result is outdated. The plan reports the first reason that it acts on. */
   #causes(at: number, print: Fingerprint, result: ResultFacts): Staleness[] {
     const { redo, missingProducts, calls, shown } = this.#desired;
     const { id, revision } = print;
     const causes: Staleness[] = [];
     const force = (reason: string) => causes.push({ of: "forced", unheeded: "warns", reason });
     const file = this.#files.hasSameFiles(print) ? undefined : this.#files.fileChange(print);
-    // Its line has a later revision than it is of, so no later plan could find this change.
+    // If the journal overstates the result's revision, later plans could not detect this change, so force
+    // the call.
     if (file && revision < result.revision) force(`${shown(file.path)} changed`);
     else if (file) causes.push(this.#changeOf("file", file));
     const missing = missingProducts.get(at);
@@ -197,7 +211,10 @@ class Planner {
     };
   }
 
-  /** While a call was not among the inputs, one with other arguments may have written its files. */
+  /**
+   * Returns an output of a re-added call that was overwritten, as another call may have done while it was
+   * removed.
+   */
   #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultFacts) {
     const { observations, present } = this.#current.files;
     const outputs = observations.of(id, revision)?.outputs ?? [];
@@ -218,11 +235,12 @@ class Planner {
         const now = files.present.get(path);
         if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
         if (path !== listing && !this.#files.counts(path, group)) continue;
-        // A named file that came after its calls had ended was probably written by them.
+        // Do not start tracking a named file that is new since its calls were planned: they probably wrote
+        // it.
         const isFirst =
           latest === undefined &&
           (hasNoFileTable || group.listing !== undefined || group.kind === "needed");
-        // A change of the code that was accepted is not to be refused the next time.
+        // Record an accepted change to a code file, so that the next resume does not refuse it again.
         const isUsed = isPending || (group.kind === "code" && latest !== undefined);
         if (isUsed || isFirst) newVersions.add(path);
         if (isUsed && latest !== undefined) hasOtherFiles = true;
@@ -231,7 +249,7 @@ class Planner {
     return { newVersions: [...newVersions], hasOtherFiles };
   }
 
-  /** Declaring such a file settles what it is. */
+  /** Returns the files that are only assumed to be outputs. Declared and ignored files need no warning. */
   #guessedOutputs(): string[] {
     const { observations, isIgnored } = this.#current.files;
     if (observations.changed.size === 0) return [];
@@ -239,7 +257,7 @@ class Planner {
       [...this.#groups.keys()].flatMap(({ kind, files }) =>
         (kind === "needed") === isNeeded ? files : [],
       );
-    // Of a file that Python has opened, the version that was read is known.
+    // Files that Python opened need no warning either, because the version that it read is known.
     const settled = new Set([
       ...filesOf(true),
       ...Array.from(observations.reads(), ([path]) => path),

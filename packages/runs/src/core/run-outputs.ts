@@ -1,15 +1,14 @@
-// Tells the files that a run writes from those that somebody edited while it ran. Python reports what it
-// writes; of other calls it is known only which of the files that they name have changed meanwhile.
-// Reads no files.
+// Distinguishes files that a run writes from files that a person edited during the run. Python reports its
+// writes. For other calls, we know only which of their named files changed while they ran.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import type { FileGroup, Fingerprint } from "./file-facts.js";
 import type { Observations, ObservedCall } from "./observations.js";
 import { anyCall, anyEditor } from "./observed-lines.js";
 
-/** The first, second, … file or folder that the calls of one revision name. */
+/** Statistics for the nth file or folder argument across the calls of one revision. */
 interface Argument {
   calls: number;
-  /** Those of them for which it changed or appeared. */
+  /** The number of calls whose file was changed or created. */
   touched: number;
 }
 
@@ -60,14 +59,14 @@ export class RunOutputs {
     return wrote.has(path) || appeared.has(path) || this.#isChangedByCalls(path);
   }
 
-  /** Whether that is only a guess. */
+  /** Whether a file counts as an output only by a heuristic. */
   isGuessed(path: string): boolean {
     const { wrote, appeared, changed } = this.#observations;
     const isCertain = wrote.has(path) || appeared.has(path) || changed.get(path)?.isRepeated;
     return !isCertain && this.#isChangedByCalls(path);
   }
 
-  /** A file that a library or a child process writes in each call, and Python then reads. */
+  /** Whether a file is written in each call by a library or child process, and then read by Python. */
   isScratch(path: string): boolean {
     const changes = this.#observations.changed.get(path);
     if (changes === undefined) return false;
@@ -75,8 +74,9 @@ export class RunOutputs {
   }
 
   /**
-   * A person's edit is seen by the few calls that run just then, a call's own writing by nearly all that name
-   * the file. Where each call has a file of its own, the other calls show whether that argument is an output.
+   * Guesses whether calls changed a file. A person's edit is seen only by the few calls running at that
+   * moment, whereas an output changes during nearly all calls that name it. If each call has its own file,
+   * the file is an output if the same argument's file changed for most calls.
    */
   #isChangedByCalls(path: string): boolean {
     const changes = this.#observations.changed.get(path);

@@ -1,5 +1,4 @@
-// Looks at files and folders without reading them, on the client and on workers.
-// What a difference means is decided elsewhere.
+// Reads file metadata and lists folders for change detection, on both the client and workers.
 
 import type { Stats } from "node:fs";
 import { join } from "node:path";
@@ -8,10 +7,10 @@ import { orElse } from "@acme/runtime/values";
 import type { FileStamp } from "../core/file-versions.js";
 import { rerunLimits } from "../limits.js";
 
-/** Undefined if there is nothing. Any text of an argument is tried, so it may also be too long for a path. */
+/** Returns undefined on any error, because arbitrary argument strings are tried, which may not be valid paths. */
 export const statOf = (path: string): Stats | undefined => orElse(() => statNow(path), undefined);
 
-/** Without the inode number where another host may see a different one. */
+/** Builds a stamp from `stat` data. Omits the inode number if other hosts may see a different one. */
 export const stampFrom = (
   path: string,
   stats: Pick<Stats, "size" | "mtimeMs" | "ino" | "ctimeMs" | "dev">,
@@ -22,7 +21,7 @@ export const stampFrom = (
   ctimeMs: stats.ctimeMs,
 });
 
-/** Undefined unless the path is that of a regular file. */
+/** Returns the stamp of a regular file, or undefined for any other path. */
 export function stampOf(path: string): FileStamp | undefined {
   const found = statOf(path);
   return found?.isFile() ? stampFrom(path, found) : undefined;
@@ -42,7 +41,7 @@ export function filesInFolder(folder: string): string[] | undefined {
   const waiting = [""];
   let room: number = rerunLimits.folderEntries;
   for (const inner of waiting) {
-    // What the user may not list, the calls cannot either.
+    // Skip unreadable folders, which the calls cannot list either.
     const entries = orElse(() => entriesIn(join(folder, inner)), []);
     if (entries.some(({ name }) => name === ".acme")) {
       if (inner === "") return undefined;
@@ -53,7 +52,8 @@ export function filesInFolder(folder: string): string[] | undefined {
     for (const entry of entries.filter(({ name }) => !isToolsOwn(name))) {
       const name = inner + entry.name;
       if (entry.isDirectory()) waiting.push(`${name}/`);
-      // A link to a folder may lead in a circle, but data sets often consist of links to files.
+      // Follow links to files, of which data sets often consist, but not links to folders, which may form a
+      // cycle.
       else if (entry.isFile() || stampOf(join(folder, name)) !== undefined) names.push(name);
     }
   }

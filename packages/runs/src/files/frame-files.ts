@@ -1,5 +1,5 @@
-// The `.msgpack` files of a run: the frames of one encoded value, as a msgpack list of binaries. Large
-// frames are written without a copy, and can be located without being read.
+// Reads and writes `.msgpack` files, which hold the frames of one encoded value as a msgpack list of
+// binaries. Large frames are written without copying, and can be located without being read.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { type PublishOptions, publishBytes, readInto } from "@acme/hdf5";
@@ -7,7 +7,7 @@ import { statOpened } from "@acme/runtime/files";
 import { totalBytes } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
-/** msgpack's first bytes of lists and binaries, by the number of bytes that their length takes. */
+/** msgpack's type bytes for lists and binaries, by the width of their length field. */
 const listMarks = new Map([
   [2, 0xdc],
   [4, 0xdd],
@@ -20,7 +20,7 @@ const binaryMarks = new Map([
 /** A list of up to 15 entries has its length in this byte. */
 const shortListMark = 0x90;
 
-/** @throws RangeError for a length that msgpack cannot state */
+/** @throws RangeError if the length is too large for msgpack */
 function header(marks: ReadonlyMap<number, number>, length: number): Buffer {
   if (marks === listMarks && length < 16) return Buffer.of(shortListMark + length);
   const [width, mark] = [...marks].find(([bytes]) => length < 256 ** bytes) ?? [];
@@ -30,7 +30,7 @@ function header(marks: ReadonlyMap<number, number>, length: number): Buffer {
   return bytes;
 }
 
-/** The content of a file of frames, piece after piece. */
+/** Returns the content of a frame file as a list of buffers. */
 export function frameParts(frames: readonly Uint8Array[]): Uint8Array[] {
   const framed = frames.flatMap((frame) => [header(binaryMarks, frame.length), frame]);
   const parts = [header(listMarks, frames.length), ...framed];
@@ -53,16 +53,17 @@ export async function writeFrames(
 export interface FileStart {
   readonly path: string;
   readonly bytes: Buffer;
-  /** Of the whole file. */
+  /** The size of the whole file. */
   readonly size: number;
-  /** Where it begins in the file at `path`: above 0 in a pack. */
+  /** The offset of the content in the file at `path`. Nonzero only in a pack. */
   readonly origin: number;
 }
 
 /**
- * In this thread: for a small file that is several times quicker than the thread pool.
+ * Reads the start of a file synchronously, which for small files is several times faster than the thread
+ * pool.
  *
- * @param part - the range of a pack that is the file
+ * @param part - the file's range within a pack
  */
 export function readStart(path: string, part?: FilePart): FileStart {
   const fd = openSync(path, "r");
@@ -82,7 +83,7 @@ export interface FilePart {
   readonly length: number;
 }
 
-/** @throws Error if the file ends before */
+/** @throws Error if the file ends before the range does */
 export function readPart(
   { path, bytes, size, origin }: FileStart,
   { at, length }: FilePart,
@@ -92,7 +93,11 @@ export function readPart(
   return readInto(path, origin + at, new Uint8Array(length));
 }
 
-/** Where the frames are. @throws Error if the file is cut, or of another kind */
+/**
+ * Returns the range of each frame.
+ *
+ * @throws Error if the file is truncated or has another format
+ */
 export function locateFrames(file: FileStart): FilePart[] {
   let at = 0;
   const take = (length: number) => {
@@ -116,7 +121,7 @@ export function locateFrames(file: FileStart): FilePart[] {
   return frames;
 }
 
-/** @throws errors of the file system; Error if the file is cut, or of another kind */
+/** @throws errors of the file system; Error if the file is truncated or has another format */
 export function readFrames(path: string, part?: FilePart): Uint8Array[] {
   const file = readStart(path, part);
   return locateFrames(file).map((frame) => readPart(file, frame));

@@ -1,10 +1,10 @@
-// The arrays of one result that the function's process still holds, while the files of that result are
-// written. Their memory here has no content, so a file must get them from that process or not at all.
+// Tracks the arrays that the function's process still holds while a result's files are written. In this
+// process they are only empty placeholder buffers, so their content must come from the holder.
 import type { PartHolder } from "@acme/hdf5";
 
 /** A process that holds the large arrays of a result. */
 export interface ArrayHolder extends PartHolder {
-  /** The memory that stands for them; none after `fetch`. */
+  /** The placeholder buffers for the arrays. Empty after `fetch`. */
   readonly buffers: readonly ArrayBufferLike[];
 }
 
@@ -17,15 +17,16 @@ export class HeldParts {
   }
 
   /**
-   * Notes what a file is made of.
+   * Records the buffers that a file consists of.
    *
-   * @param isLast - it is the file that says that the call is done
-   * @throws Error if the files lack a held array, of which they may then have a copy without content
+   * @param isLast - whether this is the result's main file, which marks the call as done
+   * @throws Error if a held array is in none of the files, which may then contain a copy of its empty
+   *   placeholder
    */
   place(parts: readonly Uint8Array[], isLast: boolean): void {
     const placed = this.#placedBytes;
     for (const { buffer, length } of parts) placed.set(buffer, (placed.get(buffer) ?? 0) + length);
-    // One array may be several outputs.
+    // The same array may be written several times, as different outputs.
     const isWhole = (buffer: ArrayBufferLike) =>
       placed.has(buffer) && (placed.get(buffer) as number) % buffer.byteLength === 0;
     if (isLast && !this.holder.buffers.every(isWhole)) {

@@ -1,5 +1,4 @@
-// Appends what a worker's thread has observed of its calls to a file of its own in `.acme/.observed/`.
-// What the lines mean is not known here.
+// Appends a worker thread's observations to that thread's own file in `.acme/.observed/`.
 
 import { randomUUID } from "node:crypto";
 import { closeSync, fdatasyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
@@ -12,9 +11,9 @@ import type { ObservedLine } from "../core/observed-lines.js";
 const ownName = `2-${randomUUID()}.ndjson`;
 
 /**
- * The file is closed each time, which is when NFS shows its content to other hosts.
+ * Appends lines and closes the file, because NFS shows new content to other hosts only after a close.
  *
- * @param options - `syncs`: the lines are on the disk when this returns
+ * @param options - with `syncs`, the lines are on disk when this returns
  * @throws Hdf5Error
  */
 export function appendObserved(
@@ -22,7 +21,7 @@ export function appendObserved(
   lines: readonly ObservedLine[],
   { syncs }: { readonly syncs: boolean },
 ): void {
-  // Half a line from a full disk would swallow the first of these.
+  // Start with a newline, in case a full disk has left a partial line.
   const text = `\n${lines.map((line) => JSON.stringify(line)).join("\n")}\n`;
   try {
     const file = openOwn(folder);
@@ -45,7 +44,7 @@ function openOwn(folder: string): number {
     unlessGone(error);
   }
   try {
-    // Not recursively: a run folder that was deleted is not to come back.
+    // Not recursive, so that a deleted run folder is not recreated.
     mkdirSync(folder);
   } catch (error) {
     if (systemCodeOf(error) !== "EEXIST") throw error;

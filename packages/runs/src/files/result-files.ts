@@ -1,5 +1,5 @@
-// The file of one call: written where the call runs, those of calls that end soon after each other
-// made durable together, and described from the file alone. How calls are made is not known here.
+// Writes per-call result files on the worker, and describes existing ones from their content. Results that
+// finish close together are synced to disk as one batch.
 
 import { createReadStream, existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -47,31 +47,31 @@ export interface StorePlace extends StorageRules {
   readonly name: string;
   readonly payload: string;
   readonly origin: ResultOrigin;
-  /** Of the plan; default 0. */
+  /** The plan's revision. Defaults to 0. */
   readonly revision?: number | undefined;
 }
 
-/** What is on disk of one call. */
+/** Describes the stored result of one call. */
 export interface WrittenResult {
   /** Name of the file in the payload folder. */
   readonly file: string;
   readonly bytes: number;
   readonly crc32: number;
-  /** Shape of each dataset; undefined when the value is no HDF5 but `.msgpack` or `.pickle`. */
+  /** The shape of each dataset. Undefined for a `.msgpack` or `.pickle` file. */
   readonly shapes?: readonly (readonly number[])[];
-  /** Type of the first dataset; undefined: float64. */
+  /** The type of the first dataset. Undefined means float64. */
   readonly dtype?: string;
-  /** The code that made it, where that is not the code of this session. */
+  /** The hash of the code that computed the result, if it may differ from this session's. */
   readonly codeHash?: string;
   /** Names of further files, with outputs that HDF5 cannot hold. */
   readonly apart?: readonly string[];
-  /** What a named tuple of Python calls the datasets. */
+  /** The datasets' names, if Python returned a named tuple. */
   readonly names?: readonly string[];
-  /** Of a function that Python has pickled. */
+  /** The result's Python types, if the function was pickled by Python. */
   readonly types?: PythonTypes;
-  /** It was a list of equally long lists of numbers, each of which is an output now. */
+  /** True if the result was a list of equally long number lists, which became separate outputs. */
   readonly isRows?: boolean;
-  /** Where its files are instead, one after the other, if they are in a pack. */
+  /** The location of a packed result, whose files are stored consecutively in the pack. */
   readonly packed?:
     | { readonly pack: string; readonly at: number; readonly apartBytes?: readonly number[] }
     | undefined;
@@ -81,45 +81,45 @@ export interface WrittenResult {
   readonly content?: string | undefined;
 }
 
-/** What every result keeps of the run that made it. */
+/** The properties of a run that apply to all its results. */
 export interface ResultOrigin {
   readonly runId: string;
   /** SHA-256 of the function. */
   readonly codeHash: string;
-  /** False: results are not flushed to the disk before they get their names. */
+  /** Whether results are synced to disk before they get their final names. */
   readonly fsync: boolean;
-  /** From which the seeds of calls are made. */
+  /** The run's seed, from which the calls' seeds are derived. */
   readonly seed: number;
 }
 
-/** A file that waits for its name. */
+/** A file that is written but not yet published under its final name. */
 interface Unnamed {
   readonly name: string;
-  /** The file of the call, where this is another one. */
+  /** The result's main file, if this file holds an additional output. */
   readonly partOf?: string;
   readonly contents?: Omit<WrittenResult, "file" | "bytes" | "crc32">;
 }
 
-/** What takes the files of results. */
+/** A destination that collects result files and publishes them together. */
 export interface FileBatch
   extends Pick<PublishBatch, "size" | "bytes" | "publish" | "discard" | "keepName"> {
   /** How many files may wait. The default is for files that stay open until they are published. */
   readonly sizeMax?: number;
-  /** @param holder - only a {@link PublishBatch} gets one */
+  /** @param holder - only passed to a {@link PublishBatch} */
   addBytes(path: string, parts: readonly Uint8Array[], holder?: ArrayHolder): Promise<void>;
 }
 
 export class ResultFiles {
-  /** Only a file of its own can be filled in by another process. */
+  /** False for packs, because another process can only write into a separate file. */
   readonly takesHeldArrays: boolean;
   readonly #place: StorePlace;
   readonly #batch: FileBatch;
   #waiting: Unnamed[] = [];
   #sinceMs = 0;
   #hasOwn = false;
-  /** Of the result that is being put. */
+  /** The held arrays of the result that is being stored. */
   #held: HeldParts | undefined;
-  /** Of the batch: they have never been in this process. */
+  /** The bytes in this batch that a holder wrote, and that never used this process's memory. */
   #heldBytes = 0;
   readonly #host = hostname();
 
@@ -131,8 +131,8 @@ export class ResultFiles {
   }
 
   /**
-   * What another worker has published, that was lost before it could say so. It made the calls in the same
-   * order: once this one has a result of its own, there is nothing more to find.
+   * Finds a result that a lost worker published but never reported. That worker ran the calls in the same
+   * order, so the search stops once this task has had to compute a result.
    */
   find(index: number): Promise<WrittenResult | undefined> | undefined {
     return this.#hasOwn ? undefined : this.#lookFor(index);
@@ -142,7 +142,7 @@ export class ResultFiles {
     const { payload, name, origin } = this.#place;
     for (const extension of ["h5", "msgpack", "pickle"]) {
       const file = payloadFile(name, index, extension);
-      // Asked of every task, and hardly ever so: the thread's own question is the cheap one.
+      // Every task checks this and the file rarely exists, so a synchronous check is cheapest.
       if (!existsSync(join(payload, file))) continue;
       const found = await describeResult(payload, file, origin.runId);
       if (found === undefined) continue;
@@ -153,9 +153,9 @@ export class ResultFiles {
   }
 
   /**
-   * One result at a time.
+   * Stores a result. Calls of this method must not overlap.
    *
-   * @param holder - has the elements of the value's large arrays, and writes them unless they need converting
+   * @param holder - holds the value's large arrays, and writes them itself unless they need converting
    * @throws ResultShapeError, ResultValueError, Hdf5Error; PythonCrashError if the holder dies
    */
   put(index: number, value: unknown, holder?: ArrayHolder): Promise<void> {
@@ -173,7 +173,7 @@ export class ResultFiles {
       await this.#put(index, value);
       for (const { byteLength } of holder.buffers) this.#heldBytes += byteLength;
     } catch (error) {
-      // The disk is not at fault, and the map may give the call more memory.
+      // Report a Python crash instead of a write error, so that the map can retry with more memory.
       const { cause } = error as Error;
       throw isAcmeError(cause, "PYTHON_CRASHED") ? cause : error;
     } finally {
@@ -201,7 +201,7 @@ export class ResultFiles {
     const types = pythonTypesOf(value);
     const putArrays = (apart: string[]) =>
       this.#putArrays(index, found, { isRows, apart, names, types });
-    // Named before the file that speaks of them, and that alone says that the call is done.
+    // Publish additional files before the main file, which refers to them and marks the call as done.
     return found.others.size === 0 ? putArrays([]) : this.#putApart(index, found).then(putArrays);
   }
 
@@ -252,7 +252,7 @@ export class ResultFiles {
 
   #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
     this.#held?.place(parts, file.partOf === undefined);
-    // One that cannot be written is no part of the batch, and the next takes its place.
+    // If writing fails, the batch does not grow, and the next file overwrites this entry.
     this.#waiting[this.#batch.size] = file;
     return this.#batch.addBytes(this.#place.payload + sep + file.name, parts, this.#held?.holder);
   }
@@ -292,9 +292,9 @@ export class ResultFiles {
   }
 
   /**
-   * What there is of a file that somebody else had published before, or that is worth nothing.
+   * Returns the result that another attempt published first. Deletes the file and throws if it is unusable.
    *
-   * @param failed - why a part of a file could not be written
+   * @param failed - the errors from writing additional files, by main file
    */
   async #instead(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
     const { payload, origin } = this.#place;
@@ -309,7 +309,7 @@ export class ResultFiles {
   }
 }
 
-/** Above so many bytes copying them costs more than is saved. */
+/** Larger arrays do not use a pattern, because copying them into it costs more than it saves. */
 const patternArrayBytesMax = 16_384;
 
 interface Pattern {
@@ -318,15 +318,15 @@ interface Pattern {
   readonly stencil: Stencil;
 }
 
-/** The last of each run that this thread makes calls of. */
+/** The most recently used pattern for each run on this thread. */
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
-/** What the attributes of a result say of its outputs. */
+/** The information about a result's outputs that is stored in its attributes. */
 type OutputFacts = Required<Pick<WrittenResult, "apart" | "names">> & {
   readonly types: PythonTypes | undefined;
 };
 
-/** The attributes that say so. */
+/** Converts output information to HDF5 attributes. */
 export const outputAttributes = ({ apart, names = [], types }: Partial<OutputFacts>) => ({
   ...outputsApart(apart),
   ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
@@ -337,8 +337,8 @@ const namesAttribute = "output_names";
 const typesAttribute = "python_types";
 
 /**
- * @param outputs - by their numbers; undefined for those that are in files of their own
- * @throws Hdf5Error for what HDF5 cannot hold
+ * @param outputs - the arrays by output index; undefined for outputs in separate files
+ * @throws Hdf5Error for values that HDF5 cannot hold
  */
 function resultParts(
   place: StorePlace,
@@ -380,7 +380,7 @@ function resultTree(
   return file({ members, attributes: { ...own, ...outputAttributes(facts) } });
 }
 
-/** @returns undefined if the file is missing, cut, not of our making, or of another run */
+/** Describes a result file. Undefined if it is missing, truncated, not written by acme, or from another run. */
 export async function describeResult(
   payload: string,
   file: string,
@@ -407,15 +407,14 @@ export async function describeResult(
   };
 }
 
-/** Outputs that are in files of their own, of which the attributes tell. */
+/** Reads the names of a result's additional files from its attributes. */
 function apartIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
   const named = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
-  // Somebody else may have written the file, and a path in it would lead out of the folder.
+  // The file is untrusted, so reject paths, which could lead out of the folder.
   const apart = named.map(([, file]) => file).filter(isFileName);
   return apart.length === 0 ? {} : { apart };
 }
 
-/** What is known of the arrays of a result. */
 function shapesAndDtype(
   arrays: readonly { readonly shape: readonly number[]; readonly dtype: string | undefined }[],
 ): Pick<WrittenResult, "shapes" | "dtype"> {
@@ -424,13 +423,13 @@ function shapesAndDtype(
   return dtype === undefined || dtype === "float64" ? { shapes } : { shapes, dtype };
 }
 
-/** What the pickle of a value ends with. */
+/** The STOP opcode, with which every pickle ends. */
 const pickleStop = 0x2e;
 
 async function describeSerialized(path: string, file: string): Promise<WrittenResult | undefined> {
   try {
     const start = readStart(path);
-    // Its own lengths tell whether it is whole.
+    // The length fields show whether the file is complete.
     if (file.endsWith(".msgpack")) locateFrames(start);
     else if (readPart(start, { at: start.size - 1, length: 1 })[0] !== pickleStop) return undefined;
     return { file, bytes: start.size, crc32: await checksum(path) };
@@ -449,15 +448,15 @@ export async function checksum(path: string): Promise<number> {
   return sum;
 }
 
-/** `f_3.h5`; the name of call 3's file. */
+/** Returns the name of a call's result file, such as `f_3.h5`. */
 export const payloadFile = (name: string, index: number, extension = "h5"): string =>
   `${name}_${index}.${extension}`;
 
-/** `f_3.result_1.msgpack`: an output of call 3 that HDF5 cannot hold, beside the file of the others. */
+/** Returns the file name for an output that HDF5 cannot hold, such as `f_3.result_1.msgpack`. */
 const outputFile = (name: string, index: number, output: number): string =>
   `${name}_${index}.result_${output}.msgpack`;
 
-/** The outputs that are in such files, as attributes tell of them: `{ result_1: "f_3.result_1.msgpack" }`. */
+/** Maps output names to their separate files, as in `{ result_1: "f_3.result_1.msgpack" }`. */
 export const outputsApart = (
   files: readonly string[] = [],
   folder = "",
@@ -465,11 +464,11 @@ export const outputsApart = (
   Object.fromEntries(files.map((file) => [file.split(".").at(-2) as string, folder + file]));
 
 /**
- * One msgpack list of binaries, the frames that `encodeValue` makes: the first is a document of
- * msgpack itself, whose second entry is the value if it is plain data.
+ * Serializes a value as a msgpack list of the binary frames from `encodeValue`. The first frame is itself
+ * msgpack, and its second entry is the value if that is plain data.
  *
- * @param index - number of the call, for messages
- * @throws ResultValueError for what cannot be serialized either
+ * @param index - the call's number, for messages
+ * @throws ResultValueError if the value cannot be serialized
  */
 async function serialized(index: number, value: unknown): Promise<Uint8Array[]> {
   try {
@@ -480,7 +479,7 @@ async function serialized(index: number, value: unknown): Promise<Uint8Array[]> 
   }
 }
 
-/** Whether a file holds undefined: its call has done its work elsewhere, and nothing is missing. */
+/** Returns a test for files that hold only `undefined`, as from a call that writes its own output. */
 export async function holdsNothing(): Promise<(file: FileSum) => boolean> {
   const nothing = Buffer.concat(await serialized(0, undefined));
   const sum = crc32(nothing);
@@ -492,6 +491,6 @@ interface FileSum {
   readonly crc32: number;
 }
 
-/** Whether a value is the name of a file, and no path. */
+/** Whether a value is a bare file name, without any directory part. */
 export const isFileName = (name: unknown): name is string =>
   typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";

@@ -1,5 +1,5 @@
-// From what a function returned to arrays, by ACME's rules: a list of plain values is one, any
-// other list is one per element, and `resultShape` says what shape each has. Knows no files.
+// Converts a function's return value to arrays by ACME's rules. A list of scalars becomes one array, and
+// any other list becomes one array per element. `resultShape` prescribes the shape of the first array.
 
 import {
   asArray,
@@ -40,24 +40,24 @@ const isTuple = (value: unknown): value is readonly unknown[] =>
 const pythonTuple = Symbol.for("acme.pythonTuple");
 
 /**
- * Marks a list as what a Python function has returned as a tuple, whose members are columns of the table.
+ * Marks a list as a tuple returned by Python, whose members become columns of the table.
  *
- * @param names - of a named tuple
+ * @param names - the member names of a named tuple
  */
 export const markPythonTuple = <T extends readonly unknown[]>(
   list: T,
   names: readonly string[] = [],
 ): T => Object.defineProperty(list, pythonTuple, { value: names });
 
-/** @returns no names for a plain tuple; undefined for any other value */
+/** Returns a Python tuple's member names: empty for a plain tuple, and undefined for any other value. */
 export const pythonTupleNames = (value: unknown): readonly string[] | undefined =>
   Array.isArray(value) ? Reflect.get(value, pythonTuple) : undefined;
 
-/** How a result from Python gets its exact types back. */
+/** The information needed to restore a result's exact Python types. */
 export interface PythonTypes {
   /** A pickle in base64 that refers to the datasets; only Python reads it. */
   readonly recipe: string;
-  /** The result was a tuple of single values, which ACME stores as one dataset: the column of each. */
+  /** The column name of each member, if the result was a tuple of scalars, which ACME stores as one dataset. */
   readonly columns?: readonly string[] | undefined;
   /** For each column: `bool`, `int`, `float`, `complex`, or the digits of an integer that a float cannot hold. */
   readonly members?: readonly string[] | undefined;
@@ -71,10 +71,10 @@ export const markPythonTypes = <T extends object>(outputs: T, types: PythonTypes
 export const pythonTypesOf = (value: unknown): PythonTypes | undefined =>
   Array.isArray(value) ? Reflect.get(value, pythonTypes) : undefined;
 
-/** The outputs that leave files of ours. */
+/** The values of the `output` option for which acme writes result files. */
 export type FileOutputKind = "files" | "packed" | "single" | "serialized";
 
-/** How results are stored, if they are. */
+/** How results are stored. */
 export interface StorageRules {
   readonly layout: ResultLayout | null;
   readonly dtype: string | null;
@@ -89,16 +89,17 @@ export type ResultShape = readonly (number | null)[];
 export interface ResultLayout {
   /** Shape of one result; one entry may be `Infinity`. */
   readonly slot: readonly number[];
-  /** Where the dimension of the calls goes among those of a result. */
+  /** The index of the call dimension in the stacked array. */
   readonly stackAt: number;
-  /** numpy name of the element type; null: that of the results. */
+  /** The NumPy name of the element type. Null to use the results' own type. */
   readonly dtype: string | null;
 }
 
 /**
- * Checks what the user wants of the shape of results.
+ * Validates `resultShape` and converts it to a layout.
  *
- * @throws ArgumentError unless there is one null, at most one Infinity, else whole numbers
+ * @throws ArgumentError unless it has exactly one null, at most one Infinity, and otherwise non-negative
+ *   integers
  */
 export function resultLayout(shape: ResultShape, dtype: string | null): ResultLayout {
   const wrong = (why: string) =>
@@ -122,7 +123,7 @@ export function resultLayout(shape: ResultShape, dtype: string | null): ResultLa
 /** Names of datasets and groups that are in every container. */
 const taken = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
 
-/** @throws ArgumentError unless there is a name of its own for each dimension */
+/** @throws ArgumentError unless each dimension has a valid, unique name */
 export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
   const wrong = (why: Wording) =>
     new ArgumentError(
@@ -136,7 +137,7 @@ export function checkDims(names: readonly string[], shape: ResultShape | undefin
   if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} is not a valid dimension name`);
 }
 
-/** @throws ArgumentError if numpy has no such type, or it is none of numbers */
+/** @throws ArgumentError unless the name is a numeric NumPy type */
 export function resultDtype(name: string): string {
   try {
     const dtype = parseDtype(name);
@@ -151,13 +152,13 @@ export function resultDtype(name: string): string {
   );
 }
 
-/** Whether a result of this shape has its place in the stack. */
+/** Whether a result of this shape fits into the stacked array. */
 export function fitsSlot({ slot }: ResultLayout, shape: readonly number[]): boolean {
   if (shape.length !== slot.length) return false;
   return slot.every((size, at) => size === Number.POSITIVE_INFINITY || size === shape[at]);
 }
 
-/** The shape of a result that comes as one flat list of so many elements; undefined: it has none. */
+/** Returns the shape for a flat result of `count` elements, or undefined if that count does not fit the layout. */
 function filledSlot({ slot }: ResultLayout, count: number): readonly number[] | undefined {
   const fixed = slot.filter((size) => size !== Number.POSITIVE_INFINITY);
   const product = fixed.reduce((all, size) => all * size, 1);
@@ -167,16 +168,16 @@ function filledSlot({ slot }: ResultLayout, count: number): readonly number[] | 
   return slot.map((size) => (size === Number.POSITIVE_INFINITY ? rest : size));
 }
 
-/** Most that a number takes as text. */
+/** The maximum length of a number as text. */
 const numberChars = 24;
 
-/** The type of an array over results of these types: theirs, or one that has room for all. */
+/** Returns a type that can hold values of all the given types. */
 export function commonDtype(dtypes: Iterable<string | undefined>): string {
   const all = [...new Set(dtypes)].filter((dtype) => dtype !== undefined);
   const [only = "float64"] = all;
   if (all.length <= 1) return only;
   if (all.some((dtype) => textWidth(dtype) !== undefined)) {
-    // Where some calls give numbers, these are written out.
+    // If texts and numbers are mixed, the numbers are converted to text.
     const widths = all.map((dtype) => textWidth(dtype) ?? numberChars);
     return `${all.some((dtype) => dtype.startsWith("S")) ? "S" : "A"}${Math.max(...widths)}`;
   }
@@ -185,7 +186,7 @@ export function commonDtype(dtypes: Iterable<string | undefined>): string {
   return isWhole && !all.includes("uint64") ? "int64" : "float64";
 }
 
-/** `"[28, 28]"`, `"[] (a single value)"`. */
+/** Formats a shape for messages, as in `[28, 28]`. */
 function shapeText(shape: ResultShape): string {
   return shape.length === 0 ? "[] (a single value)" : `[${Array.from(shape, String).join(", ")}]`;
 }
@@ -193,11 +194,11 @@ function shapeText(shape: ResultShape): string {
 export interface ValueRules {
   /** Number of the call, for messages. */
   readonly index: number;
-  /** Results are stacked: their shape is checked, and plain values stay scalars. */
+  /** Set if results are stacked. Their shape is then checked, and plain values stay scalars. */
   readonly layout: ResultLayout | null;
-  /** Element type of the first dataset; null: as it comes. */
+  /** The element type of the first dataset. Null to keep the result's type. */
   readonly dtype: string | null;
-  /** Texts may be stacked too; in memory only numbers are. */
+  /** Whether strings may be stacked too. In memory, only numbers can be. */
   readonly texts?: boolean;
 }
 
@@ -212,18 +213,19 @@ export function resultArrays(value: unknown, rules: ValueRules): NDArray[] | und
   return found?.others.size === 0 ? (found.arrays as NDArray[]) : undefined;
 }
 
-/** What becomes of the outputs of one call. */
+/** A call's outputs, divided into arrays and other values. */
 export interface StoredOutputs {
-  /** By their numbers; undefined for what is among the others. */
+  /** The arrays by output index. Undefined for outputs that are in `others`. */
   readonly arrays: readonly (NDArray | undefined)[];
-  /** What HDF5 cannot hold, by number. */
+  /** The outputs that HDF5 cannot hold, by index. */
   readonly others: ReadonlyMap<number, unknown>;
 }
 
 /**
- * The same where objects may stand among the outputs: the others are arrays all the same.
+ * Like `resultArrays`, but allows some outputs to be objects while the rest become arrays.
  *
- * @returns undefined where HDF5 holds nothing of the value, or it is one list that HDF5 has no form for
+ * @returns undefined if HDF5 can hold no part of the value, or it is a single list that HDF5 cannot
+ *   represent
  * @throws ResultShapeError, ResultValueError
  */
 export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs | undefined {
@@ -242,10 +244,10 @@ export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs 
 }
 
 /**
- * Whether {@link storedOutputs} passes on some arrays of a value without reading their elements. In doubt
- * it does not.
+ * Whether {@link storedOutputs} passes certain arrays through without reading their elements. Returns false
+ * when in doubt.
  *
- * @param isMeant - picks those arrays
+ * @param isMeant - selects the arrays in question
  */
 export function passesOnUnread(
   value: unknown,
@@ -253,14 +255,14 @@ export function passesOnUnread(
   isMeant: (data: ArrayBufferView) => boolean,
 ): boolean {
   return outputsOf(value, layout).every((output, k) => {
-    // The rows of a list are copied together.
+    // The rows of a nested list are copied into one array, which reads them.
     if (Array.isArray(output)) return typeof firstLeaf(output) !== "object";
     if (typeof output !== "object" || output === null) return true;
     const isBare = ArrayBuffer.isView(output);
-    // Any other object is serialized, which leaves its large arrays where they are.
+    // Any other object is serialized, which does not read its large arrays.
     if (!isBare && !("data" in output && "shape" in output)) return true;
     const { data, ...layoutFields } = (isBare ? { data: output } : output) as { data: unknown };
-    // A dict of the user's may look like an array, and have others in its fields.
+    // A user's dict may look like an array but contain more arrays in its fields.
     if (!ArrayBuffer.isView(data) || !Object.values(layoutFields).flat().every(isPlain))
       return false;
     if (!isMeant(data)) return true;
@@ -276,8 +278,8 @@ export function passesOnUnread(
 const firstLeaf = (value: unknown): unknown => (Array.isArray(value) ? firstLeaf(value[0]) : value);
 
 /**
- * Whether a value is a list of equally long lists of numbers, which many mean as a matrix; by ACME's rules
- * each list is an output.
+ * Whether a value is a list of equally long number lists. Users often mean a matrix, but by ACME's rules
+ * each row is a separate output.
  */
 export function isListOfRows(value: unknown): boolean {
   if (!Array.isArray(value) || value.length < 2 || isTuple(value)) return false;
@@ -291,8 +293,8 @@ export function isListOfRows(value: unknown): boolean {
 }
 
 /**
- * Whether a list with something that HDF5 cannot hold is a list of outputs, and not one value: it has an
- * object in it, or an array of a type of its own, and something that HDF5 can hold.
+ * Whether a list that HDF5 cannot fully hold is split into outputs. It is if HDF5 can hold at least one
+ * entry, and the list is a tuple or contains an object or typed array.
  */
 function areSeveral(
   value: unknown,
@@ -305,7 +307,7 @@ function areSeveral(
   return isTuple(value) || outputs.some(isObject);
 }
 
-/** One entry per dataset. */
+/** Splits a return value into one entry per dataset. */
 function outputsOf(value: unknown, layout: ResultLayout | null): readonly unknown[] {
   if (isTuple(value)) return value;
   if (!Array.isArray(value)) return layout === null && isPlain(value) ? [[value]] : [value];
@@ -327,7 +329,7 @@ function isPlain(value: unknown): boolean {
   return type === "number" || type === "string" || type === "boolean" || type === "bigint";
 }
 
-/** As far as first elements tell. */
+/** Infers a shape from the first element at each level. */
 function shapeOf(value: unknown): readonly number[] {
   if (Array.isArray(value)) return [value.length, ...shapeOf(value[0])];
   if (typeof value !== "object" || value === null) return [];
@@ -335,7 +337,7 @@ function shapeOf(value: unknown): readonly number[] {
   return "shape" in value && Array.isArray(value.shape) ? value.shape : [];
 }
 
-/** Whether the elements have a type of their own; plain numbers have none. */
+/** Whether the elements have an explicit dtype, which plain numbers do not. */
 function isTyped(value: unknown): boolean {
   if (ArrayBuffer.isView(value)) return true;
   if (Array.isArray(value)) return isTyped(value[0]);
@@ -343,7 +345,10 @@ function isTyped(value: unknown): boolean {
   return "dtype" in value || ("data" in value && isTyped(value.data));
 }
 
-/** What HDF5 cannot hold is kept in another format; a wrong array is an error of the function. */
+/**
+ * With these error codes, a value is stored in another format. Any other code means a malformed array, and
+ * fails the call.
+ */
 const unstorable = new Set(["unsupported-value", "mixed-array", "ragged-array"]);
 
 function plainArray(output: unknown, index: number): NDArray | undefined {
@@ -394,7 +399,7 @@ function whyNot({ code, message, fields }: Hdf5Error, dtype: string): Wording {
     `give another ${spell("resultDtype")}, or round it before it is returned`;
 }
 
-/** A value that only Python knows, as the pickle that a file gets. */
+/** A result that only Python can read, as the pickle to write to its file. */
 export class PickledResult {
   readonly bytes: Uint8Array;
 

@@ -10,7 +10,11 @@ export interface RunIdentity {
   readonly runId: string;
 }
 
-/** What this host sees at the place of a run. @throws errors of the file system */
+/**
+ * Checks which run this host finds in the folder.
+ *
+ * @throws errors of the file system
+ */
 export function runAt({ run, runId }: RunIdentity): "same" | "other" | "none" {
   const text = readTextNow(run);
   if (text === undefined) return "none";

@@ -1,5 +1,5 @@
-// The elements of arrays as bytes: in one type, in fields of one width, and those of all calls as
-// one array, padded where results differ in length. Knows no format of files.
+// Stacks the results of all calls into one array at the byte level. Converts them to a common type, gives
+// strings a fixed width, and pads results of different lengths.
 
 import {
   arrayOfBytes,
@@ -43,7 +43,7 @@ export function stackValues(
   const bytes = new Uint8Array(stream.length);
   let at = 0;
   for (const chunk of stream.blocks(new Uint8Array(storageLimits.blockBytes))) {
-    // No source is in a file.
+    // All sources are in memory, so no chunk is a file range.
     bytes.set(chunk as Uint8Array, at);
     at += chunk.length;
   }
@@ -63,24 +63,24 @@ export function stackValues(
 
 /** The elements of one result, in C order. */
 export interface ElementSource {
-  /** numpy name of their type. */
+  /** The NumPy name of the element type. */
   readonly dtype: string;
   readonly shape: readonly number[];
   /** Fills `into` with the bytes from byte `at` on. */
   read(at: number, into: Uint8Array): void;
-  /** Where they begin, if they lie in a file exactly as they are read. */
+  /** The elements' location, if a file holds them in exactly this byte layout. */
   readonly file?: Omit<FileRange, "length">;
 }
 
 /** A result per call; undefined where there is none. */
 export type ElementSources = readonly (ElementSource | undefined)[];
 
-/** Shape of the whole. */
+/** Returns the shape of the stacked array. */
 export function stackedShape(layout: ResultLayout, sources: ElementSources): number[] {
   return presentSlot(layout, sources).toSpliced(layout.stackAt, 0, sources.length);
 }
 
-/** Length of each result where lengths may differ; undefined where they may not. */
+/** Returns each result's length along the variable dimension, or undefined if there is no such dimension. */
 export function raggedLengths(
   { slot }: ResultLayout,
   shapes: readonly (readonly number[] | undefined)[],
@@ -89,16 +89,16 @@ export function raggedLengths(
   return growsAt < 0 ? undefined : shapes.map((shape) => shape?.[growsAt] ?? 0);
 }
 
-/** The elements of the whole, made when they are asked for. */
+/** The elements of the stacked array, produced on demand. */
 export interface StackedElements {
   readonly dtype: string;
-  /** How many bytes they are. */
+  /** The total size in bytes. */
   readonly length: number;
-  /** Each is valid until the next is asked for. */
+  /** Yields the data in blocks. Each block is valid only until the next is requested. */
   blocks(buffer: Uint8Array): Iterable<Uint8Array | FileRange>;
 }
 
-/** All elements, a limited number of bytes at a time. */
+/** Streams the stacked array in blocks of limited size. */
 export function stackedElements(layout: ResultLayout, sources: ElementSources): StackedElements {
   const slot = presentSlot(layout, sources);
   const dtype = layout.dtype ?? commonDtype(sources.map((source) => source?.dtype));
@@ -116,7 +116,7 @@ export function stackedElements(layout: ResultLayout, sources: ElementSources): 
   return { dtype, length, blocks };
 }
 
-/** Results hardly ever differ in type; where they do, what is read is converted each time. */
+/** Wraps a source to convert its type on each read. Results rarely differ in type, so nothing is cached. */
 function inType(source: ElementSource, dtype: string): ElementSource {
   if (source.dtype === dtype) return source;
   const from = missingElement(source.dtype).length;
@@ -151,7 +151,7 @@ function inWiderFields(bytes: Uint8Array, from: number, to: number): Uint8Array 
   return out;
 }
 
-/** Bytes as the typed array that carries elements of a type. */
+/** Views bytes as the typed array for a dtype. */
 const elementsIn = (bytes: ArrayBufferLike, dtype: string): TypedArray =>
   arrayOfBytes(new Uint8Array(bytes), parseDtype(dtype), []).data as TypedArray;
 
@@ -159,14 +159,14 @@ interface Plan {
   /** Shape of a padded result. */
   readonly slot: readonly number[];
   readonly growsAt: number;
-  /** Pieces that a result is cut into, and the bytes of each. */
+  /** The number of pieces that each result is split into. `rowBytes` is the size of a piece. */
   readonly outer: number;
   readonly rowBytes: number;
-  /** One element. */
+  /** The bytes of one padding element. */
   readonly fill: Uint8Array;
 }
 
-/** With the calls as the first dimension. Small results share a block, and large ones take several. */
+/** Yields blocks when calls are the first dimension. Small results share a block, and large ones span several. */
 function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Array) {
   const { rowBytes, fill } = plan;
   const whole = buffer.length - (buffer.length % fill.length);
@@ -191,7 +191,7 @@ function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Arra
   yield block.subarray(0, used);
 }
 
-/** With other dimensions in front of that of the calls: a block has some rows of every result. */
+/** Yields blocks when other dimensions precede the call dimension. Each block has some rows of every result. */
 function* interleaved(sources: ElementSources, plan: Plan) {
   const { outer, rowBytes } = plan;
   const count = sources.length;
@@ -201,7 +201,7 @@ function* interleaved(sources: ElementSources, plan: Plan) {
   );
   const own = new Uint8Array(rows * rowBytes);
   const out = new Uint8Array(rows * count * rowBytes);
-  // With the calls as the last dimension a row is one element, too little for a call of `set`.
+  // Copy in a loop: if calls are the last dimension, a row is one element, for which `set` is too slow.
   const Unit = rowBytes % 4 === 0 ? Uint32Array : Uint8Array;
   const given = new Unit(own.buffer);
   const target = new Unit(out.buffer);
@@ -223,8 +223,8 @@ const needsPadding = ({ shape }: ElementSource, { slot, growsAt }: Plan): boolea
   growsAt >= 0 && shape[growsAt] !== slot[growsAt];
 
 /**
- * The byte offset of a result in the array over all calls, as far as its worker can tell. Where that is
- * wrong, as after an update that has moved calls, the container's copy only takes more time and space.
+ * Predicts a result's byte offset in the stacked array. A wrong prediction, as after an update that has
+ * moved calls, only makes the container's copy take more time and space.
  */
 export function offsetInStack(layout: ResultLayout | null, index: number, array: NDArray): number {
   const isOnePiece = layout !== null && sizeOf(layout.slot.slice(0, layout.stackAt)) === 1;
@@ -238,7 +238,7 @@ function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSou
     Buffer.from(into.buffer, into.byteOffset, into.length).fill(fill);
   if (source === undefined) return (_, into) => pad(into);
   if (!needsPadding(source, plan)) return source.read;
-  // A line: the elements for one index of the dimensions in front of the one that grows.
+  // The unpadded and padded size of one line, which spans the variable dimension and all later ones.
   const [used = 0, room = 0] = [source.shape, slot].map(
     (shape) => sizeOf(shape.slice(growsAt)) * fill.length,
   );
@@ -264,7 +264,7 @@ function presentSlot({ slot }: ResultLayout, sources: ElementSources): number[] 
   return slot.map((size, at) => (at === growsAt ? longest : size));
 }
 
-/** The elements of an array that lies in one piece in a file, from a position on. */
+/** Returns a source for an array that is stored contiguously in a file, from offset `start`. */
 export const elementsInFile = (
   path: string,
   start: number,
@@ -276,7 +276,7 @@ export const elementsInFile = (
   file: { path, at: start },
 });
 
-/** The elements of an array in memory; text has to be in fields of one width. */
+/** Returns a source for an array in memory. Strings must have a fixed-width dtype. */
 export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {
   const bytes = ArrayBuffer.isView(data)
     ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
@@ -287,11 +287,11 @@ export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {
 export interface SmallArray {
   /** numpy name of the element type. */
   readonly dtype: string;
-  /** Entries of the typed array that carries it; 64-bit whole numbers are two each. */
+  /** The entries of the underlying typed array. Each 64-bit integer takes two entries. */
   readonly values: readonly (number | string)[];
 }
 
-/** What a worker tells of the arrays of one result; undefined: too much. */
+/** Converts a result's arrays to plain data for the worker's report. Returns undefined if they are too large. */
 export function smallArrays(arrays: readonly NDArray[]): readonly SmallArray[] | undefined {
   const count = arrays.reduce((sum, { data }) => sum + data.length, 0);
   if (count > storageLimits.elementsTold) return undefined;
@@ -307,7 +307,7 @@ function plainEntries(data: NDArray["data"]): Iterable<number | string> {
   return data as Iterable<number | string>;
 }
 
-/** The array again. */
+/** Restores an array that `smallArrays` has converted. */
 export function arrayOfSmall({ dtype, values }: SmallArray, shape: readonly number[]): NDArray {
   const known = parseDtype(dtype);
   if (textWidth(dtype) !== undefined)
@@ -321,7 +321,7 @@ export function arrayOfSmall({ dtype, values }: SmallArray, shape: readonly numb
   return { data: Kind.from(numbers) as TypedArray, shape, dtype: known };
 }
 
-/** The same array with its texts in fields of one width; numbers as they are. */
+/** Gives a string array a fixed-width dtype, unless that wastes too much space. Returns other arrays unchanged. */
 export function inFixedWidth(array: NDArray): NDArray {
   if (array.dtype !== "str") return array;
   const texts = array.data as readonly string[];
@@ -337,11 +337,11 @@ export function inFixedWidth(array: NDArray): NDArray {
   const { paddedBytes, paddedFactor } = storageLimits;
   const isWasteful = width * texts.length > Math.max(paddedBytes, paddedFactor * bytes);
   if (isWasteful) return array;
-  // Octave reads text that is marked as ASCII, and no other.
+  // Octave can only read text that is marked as ASCII.
   return { ...array, dtype: bytes === chars ? `A${width}` : `S${width}` };
 }
 
-/** Texts as they lie in fields of a width. */
+/** Encodes strings as zero-padded fields of `width` bytes. */
 function fixedBytes(texts: readonly string[], width: number): Uint8Array {
   const bytes = Buffer.alloc(texts.length * width);
   for (let i = 0; i < texts.length; i++) bytes.write(texts[i] as string, i * width, width, "utf8");
@@ -349,8 +349,8 @@ function fixedBytes(texts: readonly string[], width: number): Uint8Array {
 }
 
 /**
- * For what waits in the report while further calls are made: they may fill the same memory again, as functions
- * do that keep an array to work in, and those of WebAssembly. The `slice` of a Buffer would not copy.
+ * Copies array data. A result that waits in a report needs this, because later calls may reuse its memory,
+ * such as a work array or WebAssembly memory. A Buffer's `slice` would not copy.
  */
 export const copyOf = <T extends NDArray["data"]>(data: T): T =>
   (Buffer.isBuffer(data) ? Buffer.from(data) : data.slice()) as T;

@@ -1,5 +1,4 @@
-// Where the bytes of a result's files are: in files of their own, or in a record of a pack. Whoever reads
-// results goes through this, and need not know which. Which results count is not known here.
+// Locates the bytes of a result's files, so that readers can treat separate files and pack records alike.
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type FileSummary, inspectFile } from "@acme/hdf5";
@@ -8,11 +7,11 @@ import type { WrittenResult } from "./result-files.js";
 
 /** One file of a result. */
 export interface StoredFile {
-  /** Its own name, which tells its format. */
+  /** The logical file name, whose extension gives the format. */
   readonly name: string;
-  /** Of the file that has its bytes. */
+  /** The path of the file or pack that contains the bytes. */
   readonly path: string;
-  /** Where they are in there; undefined if they are all of it. */
+  /** The range within a pack. Undefined for a separate file. */
   readonly part?: FilePart | undefined;
   /** Its size and checksum as it was written, where those are known. */
   readonly written?: Pick<WrittenResult, "bytes" | "crc32"> | undefined;
@@ -20,7 +19,7 @@ export interface StoredFile {
   readonly content?: Buffer | undefined;
 }
 
-/** @param name - one of the files in `apart`; default: the result's own */
+/** @param name - one of the files in `apart`; defaults to the result's main file */
 export function storedFile(folder: string, result: WrittenResult, name = result.file): StoredFile {
   const { file, bytes, apart = [], packed } = result;
   const written = name === file ? result : undefined;
@@ -31,7 +30,7 @@ export function storedFile(folder: string, result: WrittenResult, name = result.
   return { name, path: join(folder, packed.pack), part: { at, length: sizes[k] ?? 0 }, written };
 }
 
-/** @throws Error if the file has another size than was written, or is small and has another checksum */
+/** @throws Error if the file's size, or a small file's checksum, has changed since it was written */
 export function checkedStart({ name, path, part, written, content }: StoredFile): FileStart {
   const start = content
     ? { path, size: content.length, origin: part?.at ?? 0, bytes: content }
@@ -44,9 +43,9 @@ export function checkedStart({ name, path, part, written, content }: StoredFile)
 }
 
 /**
- * What an HDF5 file holds. Its datasets are read from `file.path`.
+ * Summarizes a stored HDF5 file. Its datasets can then be read from `file.path`.
  *
- * @returns undefined if it is no whole HDF5 file
+ * @returns undefined if it is not a complete HDF5 file
  * @throws as {@link checkedStart} does
  */
 export function inspectStored(

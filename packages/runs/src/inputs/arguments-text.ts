@@ -1,17 +1,16 @@
-// The arguments of a call in a few words, for messages and files, whatever they are and however large.
-// Must not know why they are shown.
+// Formats a call's arguments, of any type and size, as short text for messages and files.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
-/** Arguments as a person reads them, shortened in the middle: paths differ at their ends. */
+/** Formats arguments for a message. Shortens them in the middle, because paths usually differ at their ends. */
 export function argumentsText(args: readonly unknown[]): string {
   const texts = args.map((value) => valueText(value, 1, storageLimits.argumentTextChars));
   return shortenMiddle(texts.join(", "), storageLimits.argumentsChars);
 }
 
-/** The same for a file, in which every path is whole; only large data is shortened. */
+/** Formats arguments for a file. Paths are kept whole, and only large data is shortened. */
 export function wholeArgumentsText(args: readonly unknown[]): string {
   const { argumentsBytes } = storageLimits;
   const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
@@ -22,7 +21,7 @@ export function wholeArgumentsText(args: readonly unknown[]): string {
   return args.map(textOf).join(", ");
 }
 
-/** A copy of little, plain data in which `inspect` shows `1.0` instead of `[Number: 1]`. */
+/** Copies small, plain data so that `inspect` shows `1.0` instead of `[Number: 1]`. */
 function withFloatsShown(value: unknown): unknown {
   if (isWholeFloat(value)) return { [inspect.custom]: () => floatText(value) };
   if (Array.isArray(value)) return value.map(withFloatsShown);
@@ -31,7 +30,7 @@ function withFloatsShown(value: unknown): unknown {
   return Object.fromEntries(fields);
 }
 
-/** Arguments for a file of JSON: themselves where they are little and plain, else their text. */
+/** Returns arguments for a JSON file: unchanged if they are small and plain, and otherwise as text. */
 export function argumentsRecord(args: readonly unknown[]): readonly unknown[] | string {
   try {
     return isLittle(args, storageLimits.argumentsBytes) ? args : wholeArgumentsText(args);
@@ -40,7 +39,7 @@ export function argumentsRecord(args: readonly unknown[]): readonly unknown[] | 
   }
 }
 
-/** Whether a value would take no more bytes as JSON, and come back from it as it is. */
+/** Whether a value fits into about `bytes` of JSON, and survives a JSON round trip. */
 export function isLittle(value: unknown, bytes: number): boolean {
   try {
     return value !== undefined && bytesLeft(value, bytes) > 0;
@@ -49,7 +48,7 @@ export function isLittle(value: unknown, bytes: number): boolean {
   }
 }
 
-/** `inspect` would tell every field of an object, which takes seconds where there are many. */
+/** Formats a value briefly. `inspect` alone would list every field of an object, which can take seconds. */
 function valueText(value: unknown, depth: number, chars: number): string {
   try {
     if (typeof value === "string")
@@ -65,7 +64,7 @@ function valueText(value: unknown, depth: number, chars: number): string {
     };
     return inspect(value, { depth: isInner ? -1 : 0, ...rest });
   } catch {
-    // Getters, and what classes say of themselves, are the user's code.
+    // Getters and custom inspect methods are user code, and may throw.
     return `[${typeof value}]`;
   }
 }
@@ -96,9 +95,10 @@ function fieldsText(
 }
 
 /**
- * Looks at no more than there is room for, so that neither large nor circular values take long.
+ * Subtracts a value's estimated JSON size from a budget. Stops at zero, so large and circular values are
+ * quick.
  *
- * @returns 0 or less for what is larger, or would not come back from JSON as it is
+ * @returns 0 or less if the value is too large or would not survive a JSON round trip
  */
 function bytesLeft(value: unknown, bytes: number): number {
   if (value === null || typeof value === "boolean") return bytes - 5;

@@ -1,29 +1,29 @@
-// The arguments of the calls of a map, as a run stores them: a list for each that varies, and the shared
-// values once. How a program's arguments become that is not known here.
+// Describes how a run stores the arguments of its calls: one column for each varying argument, and each
+// shared value once.
 
 /** Where one argument of the mapped function comes from. */
 export type ArgumentSource =
   | { readonly from: "own"; readonly at: number }
   | { readonly from: "shared"; readonly at: number }
-  /** An object that all calls share, with fields of the call's own. */
+  /** A shared object in which some fields vary per call. */
   | {
       readonly from: "fields";
       readonly at: number;
       readonly own: readonly (readonly [field: string, at: number])[];
     };
 
-/** One entry per argument; `values` of a call are its own ones, then the shared ones. */
+/** The source of each argument. A call's `values` are its own values followed by the shared ones. */
 export interface CallLayout {
   readonly ownCount: number;
   readonly arguments: readonly ArgumentSource[];
   /**
-   * The arguments are Python's, and the ones here only label them for people. One more comes last, which
-   * is never shown: an object with a text for each, from which Python gets its exact value.
+   * Set if the real arguments are Python objects, and these are only readable labels. A hidden last
+   * argument then holds a reference for each, from which Python restores the exact value.
    */
   readonly isLabelled?: true;
 }
 
-/** Those of the arguments of a call, or of their sources, that people are shown. */
+/** Returns the arguments, or argument sources, that are shown to users. */
 export const shownArguments = <T>({ isLabelled }: CallLayout, all: readonly T[]): readonly T[] =>
   isLabelled ? all.slice(0, -1) : all;
 
@@ -40,14 +40,14 @@ export function assembleArguments(layout: CallLayout, values: readonly unknown[]
 
 /** The inputs of all calls. */
 export interface CallInputs {
-  /** Infinity: as many as come. */
+  /** The number of calls, or Infinity if it is not known in advance. */
   readonly count: number;
   readonly layout: CallLayout;
-  /** `x: one per call (4) · y: same for all calls` */
+  /** A summary such as `x: one per call (4) · y: same for all calls`. */
   readonly description: string;
-  /** What all calls get. */
+  /** The values that all calls share. */
   readonly shared: readonly unknown[];
-  /** One per own value of a call; without values if those come only when they are read. */
+  /** One column per varying value. Lazy inputs have no `values`. */
   readonly columns: readonly { readonly values?: ArrayLike<unknown> | undefined }[];
 }
 
@@ -66,7 +66,7 @@ export function argumentsAt({ layout, columns, shared }: CallInputs, at: number)
   return assembleArguments(layout, [...columns.map(({ values }) => values?.[at]), ...shared]);
 }
 
-/** The digits of a number that is to stay as it was written: `{ rawJSON }`, as of `JSON.rawJSON`. */
+/** Returns the literal digits of a `{ rawJSON }` number, as from `JSON.rawJSON`, or undefined for other values. */
 export function rawNumber(value: unknown): string | undefined {
   const { rawJSON } = (value ?? {}) as { rawJSON?: unknown };
   return typeof rawJSON === "string" && Object.keys(value as object).length === 1

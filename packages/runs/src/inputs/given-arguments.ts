@@ -1,5 +1,4 @@
-// What calls were given, as one column per argument, for the container and for those who ask. Bounded; where
-// it is shown, others decide.
+// Converts the calls' arguments to one column each, limited in size, for the container and other readers.
 
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -27,18 +26,18 @@ import { jsonText } from "./json-text.js";
 /** One argument of all calls. */
 export interface ArgumentColumn {
   readonly name: string;
-  /** An entry per call; a single one, without a dimension, where all calls got the same. */
+  /** One entry per call, or a scalar if all calls share the value. */
   readonly array: NDArray;
-  /** The texts are JSON. */
+  /** Whether the entries are JSON strings. */
   readonly isJson: boolean;
-  /** The entries are the labels of a map that Python has made. */
+  /** Set if the entries are labels for the arguments of a Python map. */
   readonly isLabel?: true;
 }
 
 /** A value that is neither a number nor a text. */
 interface Json {
   readonly json: string;
-  /** Of a float such as `1.0`, which needs its text only among values that are no numbers. */
+  /** The value of a whole float such as `1.0`. Its JSON text is used only in a column that is not numeric. */
   readonly float?: number;
 }
 
@@ -62,7 +61,7 @@ function jsonOf(value: unknown): string {
     : argumentsText([value]).replaceAll("\0", "\\0");
 }
 
-/** The columns of all arguments; undefined for inputs that come only when they are read. */
+/** Returns the columns of all arguments, or undefined for lazy inputs. */
 export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] | undefined {
   if (areLazy(inputs)) return undefined;
   const names = argumentNames(inputs);
@@ -88,7 +87,7 @@ export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] |
   return inputs.layout.isLabelled ? named.map((one) => ({ ...one, isLabel: true })) : named;
 }
 
-/** Of texts that take too much there is only a word. */
+/** Builds a column, or a short placeholder if its strings are too large in total. */
 function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn {
   let room: number = storageLimits.inputsBytes;
   const entries: Entry[] = [];
@@ -102,7 +101,7 @@ function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn
   return column(name, entries);
 }
 
-/** An argument without a name of its own is taken apart where it arrives: its fields have the names. */
+/** An unnamed argument is destructured by the function, so its fields provide the column names. */
 const isNameless = (name: string): boolean => /^argument_\d+$/.test(name);
 
 function commonFields(values: readonly unknown[]): readonly string[] | undefined {
@@ -148,13 +147,13 @@ function column(
   return { name, array: { data, shape, dtype: "str" }, isJson };
 }
 
-/** As the function calls them, one name each; `argument_2` for patterns. */
+/** Returns the function's name for each argument. A destructured parameter gets a name like `argument_2`. */
 export function argumentNames({
   layout,
   description,
 }: Pick<CallInputs, "layout" | "description">): string[] {
   const notes = description.split(" · ").map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
-  // Fields of one argument are told one after the other.
+  // The description lists the fields of one argument consecutively.
   const names = notes.filter((name, at) => name !== notes[at - 1]);
   const { length } = shownArguments(layout, layout.arguments);
   const isClear = names.length === length && new Set(names).size === length;
@@ -169,11 +168,11 @@ export interface TakenEntries {
   readonly entries: Entry[][];
 }
 
-/** Takes down what calls are given whose inputs come only when they are read. */
+/** Records the arguments of calls as they are read from lazy inputs. */
 export class TakenArguments {
   readonly taken: TakenEntries;
 
-  /** @param earlier - what was taken down before the run was resumed */
+  /** @param earlier - the arguments recorded by earlier sessions */
   constructor(inputs: CallInputs, earlier?: TakenEntries) {
     const names = argumentNames(inputs);
     this.taken = { names, entries: names.map((_, k) => earlier?.entries[k] ?? []) };
@@ -183,7 +182,7 @@ export class TakenArguments {
     return this.taken.entries[0]?.[index] !== undefined;
   }
 
-  /** False if nothing is known of the call. */
+  /** Whether a call's arguments differ from the recorded ones. False if none are recorded. */
   differs(index: number, args: readonly unknown[]): boolean {
     const isOther = (entries: Entry[], k: number) =>
       !isDeepStrictEqual(entries[index], entryOf(args[k]));
@@ -196,7 +195,7 @@ export class TakenArguments {
   }
 }
 
-/** Undefined if there were too many to be kept. */
+/** Converts recorded arguments to columns. Returns undefined if there were too many calls to record. */
 export function takenColumns(
   { names, entries }: TakenEntries,
   count: number,
@@ -208,7 +207,7 @@ export function takenColumns(
   });
 }
 
-/** The entries as a program has them: numbers, texts, and what JSON gives back. */
+/** Converts a column to JavaScript values: numbers, strings and parsed JSON. */
 export function plainEntries({ array, isJson }: ArgumentColumn, count: number): unknown[] {
   const entries = Array.from(array.data as ArrayLike<unknown>, (entry) => {
     if (typeof entry === "bigint")
@@ -226,7 +225,11 @@ function parsed(text: string): unknown {
   }
 }
 
-/** One dataset per argument, with an entry per call. @param dimension - name of that of the calls */
+/**
+ * Builds the container's `inputs` group, with one dataset per argument.
+ *
+ * @param dimension - the name of the call dimension
+ */
 export function inputsGroup(
   columns: readonly ArgumentColumn[],
   count: number,
@@ -255,7 +258,7 @@ function entries(given: NDArray, count: number, dimensions: readonly string[]): 
   return dataset({ ...array, data, shape: [count] }, { dimensions });
 }
 
-/** Attributes of a call that say something else. */
+/** Attribute names that are reserved in a call's group. */
 const taken = /^(?:task_id|host|run_id|code_hash|result_\d+)$/;
 
 /** The arguments of one call as attributes. */
@@ -269,7 +272,7 @@ export function inputAttributes(columns: readonly ArgumentColumn[], index: numbe
   );
 }
 
-/** The same for a pattern that was made with those of another call. */
+/** Returns the values of `inputAttributes`, for filling a pattern that was built from another call. */
 export const inputValues = (columns: readonly ArgumentColumn[], index: number): FilledValue[] =>
   columns.map(({ array }) => {
     if (array.shape.length === 0) return undefined;

@@ -1,10 +1,10 @@
-// JSON that keeps what `JSON.stringify` loses of numbers, for the table and for inputs in the container.
-// Reads and writes no files.
+// Formats JSON without losing bigints, whole floats or infinities, for the table and the container's
+// inputs.
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 
 /**
- * Plain data as JSON, in which Python's whole floats stay floats. JSON has no NaN, which becomes null,
- * and no infinity, which becomes a number that is too large for every reader.
+ * Formats plain data as JSON, keeping Python's whole floats as floats. NaN becomes null, and infinity
+ * becomes 1e999, which overflows to infinity when parsed.
  */
 export function jsonText(value: unknown): string {
   if (typeof value === "bigint") return String(value);

@@ -1,5 +1,5 @@
-// The records of a pack: a file to which one writer appends results or logs. Each record is a header, notes
-// as JSON, and data. The layout is documented in docs/reference/run-folder.md. Reads and writes no files.
+// Encodes and decodes the records of a pack, a file to which one writer appends results or logs. A record
+// consists of a header, JSON notes and data. The layout is documented in docs/reference/run-folder.md.
 import { crc32 } from "node:zlib";
 import type { WrittenResult } from "../files/result-files.js";
 
@@ -10,14 +10,14 @@ const field = { headCrc: 4, id: 8, revision: 12, time: 16, bytes: 22, crc: 28, n
 
 export const headerBytes = 36;
 
-/** Of the fields `time` and `bytes`. */
+/** The width of the fields `time` and `bytes`. */
 const wideBytes = 6;
 
-/** What the header of a record says. */
+/** The fields of a record's header. */
 export interface RecordHead {
   /** The number of the call. */
   readonly id: number;
-  /** Of the plan under which the call was made. */
+  /** The revision under which the call ran. */
   readonly revision: number;
   readonly timeMs: number;
   /** Size and CRC-32 of the data. */
@@ -29,20 +29,20 @@ export interface RecordHead {
 export interface PackRecord extends RecordHead {
   /** Name of the pack in its folder. */
   readonly pack: string;
-  /** Where its data begin; the notes end there. */
+  /** The offset of the data, which directly follows the notes. */
   readonly at: number;
   readonly notesBytes: number;
 }
 
-/** The notes of a result. Its data are the file that the call would have had, followed by those in `apart`. */
+/** The notes of a result record. The record's data is the result's main file, followed by the files in `apart`. */
 export interface ResultNotes
   extends Omit<WrittenResult, "packed" | "small" | "content" | "isRows"> {
   readonly apartBytes?: readonly number[] | undefined;
 }
 
 /**
- * The checksum also covers the run and the record's own position, so that neither a pack of another run nor
- * one that a call has returned as its result is taken for records.
+ * The checksum also covers the run id and the record's offset. This rejects records from another run, and
+ * records nested inside a result whose value is itself a pack.
  */
 const headCrc = (head: Buffer, runId: string, start: number): number =>
   crc32(head.subarray(field.id), crc32(`${runId} ${start}`));
@@ -62,13 +62,13 @@ export function encodeHead(head: RecordHead, notes: string, runId: string, start
   return bytes;
 }
 
-/** Of header and notes together, by a header that is not checked yet; undefined if it is none. */
+/** Returns the length of header and notes from an unverified header, or undefined if the bytes are not a header. */
 export function headLength(header: Buffer): number | undefined {
   const isMarked = header.length === headerBytes && header.indexOf(recordMark) === 0;
   return isMarked ? headerBytes + header.readUInt32LE(field.notes) : undefined;
 }
 
-/** @param head - header and notes @returns undefined if they are damaged */
+/** Decodes a record's header and notes. Returns undefined if they are damaged. */
 export function decodeHead(
   head: Buffer,
   place: { readonly runId: string; readonly pack: string },
@@ -87,9 +87,13 @@ export function decodeHead(
   };
 }
 
-/** `f.3fa85f6457174562.pack`. @param mark - 16 hexadecimal digits that no other writer has */
+/**
+ * Returns a pack's file name, such as `f.3fa85f6457174562.pack`.
+ *
+ * @param mark - 16 hexadecimal digits that are unique to the writer
+ */
 export const packFile = (name: string, mark: string): string => `${name}.${mark}.pack`;
 
-/** @param name - of the function in file names */
+/** @param name - the function's name as used in file names */
 export const isPackOf = (name: string, file: string): boolean =>
   file.startsWith(`${name}.`) && /^[0-9a-f]{16}\.pack$/.test(file.slice(name.length + 1));

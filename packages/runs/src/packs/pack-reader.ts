@@ -1,5 +1,4 @@
-// Finds the records of a pack and reads them. A pack may end with a part of a record, and may be damaged
-// anywhere. Which records count is not decided here.
+// Finds and reads the records of a pack, which may end with a partial record or be damaged anywhere.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +10,7 @@ import { packLimits, storageLimits } from "../limits.js";
 import { decodeHead, headerBytes, headLength, type PackRecord, recordMark } from "./pack-format.js";
 import type { PackFolder } from "./pack-writer.js";
 
-/** An open pack, of which one block is in memory. */
+/** An open pack with a one-block read cache. */
 class PackBytes {
   readonly size: number;
   readonly mtimeMs: number;
@@ -24,7 +23,7 @@ class PackBytes {
     ({ size: this.size, mtimeMs: this.mtimeMs } = statOpened(fd, path));
   }
 
-  /** Fewer bytes where the file ends. */
+  /** Returns fewer than `length` bytes at the end of the file. */
   read(at: number, length: number): Buffer {
     if (at < this.#start || at + length > this.#start + this.#block.length) {
       const block = Buffer.allocUnsafe(Math.max(length, packLimits.scanBytes));
@@ -34,7 +33,7 @@ class PackBytes {
     return this.#block.subarray(at - this.#start, at - this.#start + length);
   }
 
-  /** Where a record may begin next, if the one at a position is damaged. */
+  /** Returns the next offset at which a record might start, after a damaged one. */
   nextCandidate(after: number): number {
     const block = this.read(after + 1, packLimits.scanBytes);
     const found = block.indexOf(recordMark);
@@ -43,9 +42,9 @@ class PackBytes {
 }
 
 /**
- * Passes on each record that is there in full length, in the order of writing.
+ * Calls `take` for each complete record, in the order of writing.
  *
- * @returns when the pack was last modified; undefined if it is gone
+ * @returns the pack's modification time, or undefined if it no longer exists
  */
 export async function scanPack(
   { folder, runId }: PackFolder,
@@ -69,7 +68,7 @@ export async function scanPack(
         : undefined;
       start = record === undefined ? file.nextCandidate(start) : record.at + record.bytes;
       if (record !== undefined && start <= file.size) take(record);
-      // Files are read in this thread, which has heartbeats to send.
+      // Reading is synchronous, so yield regularly to let heartbeats go out.
       if (count % packLimits.recordsPerTurn === 0) await nextTurn();
     }
     return file.mtimeMs;
@@ -85,7 +84,7 @@ export function notesOf(folder: string, { pack, at, notesBytes }: PackRecord): s
   return notes.toString();
 }
 
-/** The data of a record in pieces, each of which is valid until the next is asked for. */
+/** Yields a record's data in pieces. Each piece is valid only until the next is requested. */
 export function* dataOf(folder: string, { pack, at, bytes }: PackRecord): Generator<Uint8Array> {
   const buffer = Buffer.allocUnsafe(Math.min(bytes, storageLimits.blockBytes));
   for (let done = 0; done < bytes; done += buffer.length) {
@@ -93,7 +92,11 @@ export function* dataOf(folder: string, { pack, at, bytes }: PackRecord): Genera
   }
 }
 
-/** Whether the data of a record have its checksum. @throws errors of the file system */
+/**
+ * Whether a record's data matches its checksum.
+ *
+ * @throws errors of the file system
+ */
 export async function isIntact(folder: string, record: PackRecord): Promise<boolean> {
   let sum = 0;
   for (const piece of dataOf(folder, record)) {

@@ -1,5 +1,5 @@
-// Appends records to a pack that this writer has created itself. No byte of a pack is ever overwritten, and
-// after any failure the writer begins another. What the records mean is not known here.
+// Appends records to a pack that this writer has created. Existing bytes are never overwritten, and after
+// any failure the writer starts a new pack.
 
 import { randomBytes } from "node:crypto";
 import { closeSync, fdatasyncSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
@@ -20,11 +20,11 @@ export interface PackFolder {
 
 export interface NewRecord extends RecordHead {
   readonly notes: string;
-  /** Each piece has to stay valid only until the next is asked for. */
+  /** Each piece needs to stay valid only until the next is requested. */
   readonly data: Iterable<Uint8Array>;
 }
 
-/** Where the data of a record begin. */
+/** The location of a record's data. */
 export interface PackPlace {
   readonly pack: string;
   readonly at: number;
@@ -36,7 +36,7 @@ interface OwnPack {
   isNameSynced: boolean;
 }
 
-/** Small pieces are collected here, so that many records take one write. Never in use across an `await`. */
+/** A shared buffer that combines small pieces into one write. It must never be in use across an `await`. */
 let block: Buffer | undefined;
 
 export class PackWriter {
@@ -49,7 +49,11 @@ export class PackWriter {
     this.#place = place;
   }
 
-  /** The records are in the file when this returns. @throws Hdf5Error */
+  /**
+   * Writes records synchronously, without syncing them to disk.
+   *
+   * @throws Hdf5Error
+   */
   append(records: readonly NewRecord[]): PackPlace[] {
     try {
       const fd = this.#open();
@@ -60,9 +64,9 @@ export class PackWriter {
   }
 
   /**
-   * Appends records, and closes the file, which is when NFS shows them to other hosts.
+   * Appends records and closes the file, because NFS shows new content to other hosts only after a close.
    *
-   * @param options - `syncs`: they survive a loss of power
+   * @param options - with `syncs`, the records survive a power failure
    * @throws Hdf5Error
    */
   async publish(
@@ -82,7 +86,7 @@ export class PackWriter {
     }
   }
 
-  /** A later record opens the file again. */
+  /** Closes the file. The next append reopens it. */
   close(): void {
     try {
       this.#closeFile();
@@ -101,12 +105,12 @@ export class PackWriter {
   #open(): number {
     if (this.#fd !== undefined) return this.#fd;
     this.#fd = this.#reopen() ?? this.#create();
-    // A call's timers may print when its task has ended, and nobody closes the file after them.
+    // Close on a timer, because a call's own timers may still print after its task has ended.
     this.#closing = setTimeout(() => this.close(), packLimits.openMs).unref();
     return this.#fd;
   }
 
-  /** Undefined unless the pack is as this writer has left it: tidying removes packs. */
+  /** Reopens the pack. Returns undefined if it has changed or is missing, as after `tidy`. */
   #reopen(): number | undefined {
     if (this.#pack === undefined) return undefined;
     const path = join(this.#place.folder, this.#pack.file);
@@ -121,7 +125,7 @@ export class PackWriter {
     const file = packFile(name, randomBytes(8).toString("hex"));
     this.#pack = { file, size: 0, isNameSynced: false };
     try {
-      // Not recursively: a run folder that was deleted is not to come back.
+      // Not recursive, so that a deleted run folder is not recreated.
       mkdirSync(folder);
     } catch (error) {
       if (systemCodeOf(error) !== "EEXIST") throw error;
@@ -160,11 +164,11 @@ export class PackWriter {
     return places;
   }
 
-  /** The pack may end with a part of a record now. @returns the error to throw */
+  /** Stops using the pack, which may now end with a partial record. Returns the error to throw. */
   #abandon(error: unknown, records: readonly NewRecord[]): Error {
     const path = join(this.#place.folder, this.#pack?.file ?? "");
     orElse(() => this.#closeFile(), undefined);
-    // On a full disk every further attempt would leave an empty file.
+    // Remove an empty pack, or every attempt on a full disk would leave one behind.
     if (this.#pack && orElse(() => statNow(path)?.size, undefined) === 0) cleanUpSync(path);
     this.#pack = undefined;
     const bytes = records.reduce((sum, record) => sum + record.bytes, 0);
@@ -172,10 +176,10 @@ export class PackWriter {
   }
 }
 
-/** The most recently used last. */
+/** This thread's writers, with the most recently used last. */
 const writers = new Map<string, PackWriter>();
 
-/** The writer of this thread, which all its tasks of a run share. */
+/** Returns the writer that all tasks of a run share on this thread. */
 export function threadWriter(place: PackFolder): PackWriter {
   const key = `${place.runId} ${place.folder}`;
   const writer = writers.get(key) ?? new PackWriter(place);

@@ -1,5 +1,5 @@
-// The logs of a packed run: each piece that a call prints is a record in a pack of its thread. They have
-// packs of their own, so that finding results does not take longer for calls that print much.
+// Writes and reads the logs of a packed run. Each chunk of a call's output is one record. Logs have
+// separate packs, so that verbose calls do not slow down the search for results.
 import { crc32 } from "node:zlib";
 import { addTo } from "@acme/runtime/values";
 import type { StorePlace } from "../files/result-files.js";
@@ -7,12 +7,12 @@ import type { PackRecord } from "./pack-format.js";
 import { dataOf, scanPack } from "./pack-reader.js";
 import { type NewRecord, type PackFolder, threadWriter } from "./pack-writer.js";
 
-/** Where the calls of one revision print to. */
+/** The destination for the logs of one revision's calls. */
 export interface LogPacks extends PackFolder {
   readonly revision: number;
 }
 
-/** Undefined unless the results are packed. @param folder - of the logs */
+/** Returns the log destination in `folder`, or undefined unless the run is packed. */
 export function logPacksOf(place: StorePlace, folder: string): LogPacks | undefined {
   const { kind, name, origin, revision = 0 } = place;
   return kind === "packed" ? { folder, name, runId: origin.runId, revision } : undefined;
@@ -28,7 +28,11 @@ const logRecord = (id: number, revision: number, data: Uint8Array): NewRecord =>
   data: [data],
 });
 
-/** It is in the file when this returns, but not synced. @throws Hdf5Error */
+/**
+ * Appends output synchronously, without syncing it to disk.
+ *
+ * @throws Hdf5Error
+ */
 export function appendLog(packs: LogPacks, id: number, data: Uint8Array): void {
   threadWriter(packs).append([logRecord(id, packs.revision, data)]);
 }
@@ -36,13 +40,13 @@ export function appendLog(packs: LogPacks, id: number, data: Uint8Array): void {
 /** Lets other hosts see what this thread has appended. */
 export const closeLog = (packs: LogPacks): void => threadWriter(packs).close();
 
-/** Precedes what a call prints when it is made again with attempt 1, as by a resume or an update. */
+/** Precedes a call's output when it starts again at attempt 1, as after a resume or an update. */
 export const restartHeading = "--- started again ---\n";
 
 /** Precedes what a call prints in a retry. */
 export const attemptHeading = (attempt: number): string => `--- attempt ${attempt} ---\n`;
 
-/** Of a record that replaces all earlier ones of its call, which a crash during tidying may leave behind. */
+/** Marks a record that supersedes all earlier ones of its call, in case a crash during `tidy` leaves them behind. */
 const wholeLogNotes = JSON.stringify({ whole: true });
 
 function isAttemptHeading(data: Buffer): boolean {
@@ -78,19 +82,19 @@ export class PackedLogs {
         Array.from(dataOf(this.#folder, record), (one) => Buffer.from(one)),
       );
       if (crc32(data) !== record.crc32) return Buffer.from("[this part of the log is damaged]\n");
-      // Writers cannot see earlier output, but one attempt prints into one pack.
+      // Writers cannot see earlier output, so detect restarts here: each attempt writes to only one pack.
       const isRestart = at > 0 && records[at - 1]?.pack !== record.pack && !isAttemptHeading(data);
       return isRestart ? [Buffer.from(restartHeading), data] : data;
     });
     return Buffer.concat(pieces);
   }
 
-  /** What a call has printed in all its attempts. */
+  /** Returns a call's output from all its attempts. */
   textOf(id: number): string {
     return this.#join(this.#piecesOf(id)).toString();
   }
 
-  /** One record with all that a call has printed from a revision on; undefined if that is nothing. */
+  /** Merges a call's output since a revision into one record. Returns undefined if there is none. */
   merged(id: number, sinceRevision: number): NewRecord | undefined {
     const pieces = this.#piecesOf(id).filter(({ revision }) => revision >= sinceRevision);
     const last = pieces.at(-1);

@@ -1,5 +1,5 @@
-// Stores results as records of a pack, where the call runs. They are encoded by the code that encodes result
-// files, and wait in memory until they may be published. How calls are made is not known here.
+// Stores results as pack records on the worker. They are encoded exactly like result files, and buffered in
+// memory until they are published.
 import { basename } from "node:path";
 import { crc32 } from "node:zlib";
 import type { PublishedFile } from "@acme/hdf5";
@@ -20,9 +20,9 @@ export const checksumOf = (pieces: Pieces, before = 0): number =>
   pieces.reduce((sum, piece) => crc32(piece, sum), before);
 
 /**
- * The record of one result.
+ * Builds the record for one result.
  *
- * @param files - the content of its file, and then of each in `apart`
+ * @param files - the content of the main file, followed by that of each file in `apart`
  */
 export function resultRecord(
   { id, revision }: { readonly id: number; readonly revision: number },
@@ -49,10 +49,10 @@ export function resultRecord(
 
 /** Keeps the files of results in memory instead of writing them. */
 class FilesInMemory implements FileBatch {
-  /** No file is open, so only their bytes and their age limit how many results share a sync. */
+  /** No files are open, so only size and age limit how many results share a sync. */
   readonly sizeMax = Number.POSITIVE_INFINITY;
   bytes = 0;
-  /** The content of those that were published last, by their names. */
+  /** The content of the files in the last published batch, by name. */
   published = new Map<string, Pieces>();
   #waiting: (readonly [path: string, Pieces])[] = [];
 
@@ -62,7 +62,8 @@ class FilesInMemory implements FileBatch {
 
   async addBytes(path: string, pieces: Pieces): Promise<void> {
     const bytes = totalBytes(pieces);
-    // The next call may fill the same memory again. A large result is published before that call begins.
+    // Copy small results, since the next call may reuse their memory. A large result is published before
+    // that call.
     this.#waiting.push([
       path,
       bytes < storageLimits.bytesTogether ? [Buffer.concat(pieces)] : pieces,
@@ -91,8 +92,8 @@ class FilesInMemory implements FileBatch {
 }
 
 /**
- * It does not look for what a lost worker has stored, which would mean reading all packs. Such a call is made
- * again, and the journal says which of its records counts.
+ * A result store that writes packs. It does not search for results from lost workers, which would mean
+ * reading all packs. Such a call runs again, and the journal determines which record is valid.
  */
 export class PackedResults {
   readonly #place: StorePlace;

@@ -1,5 +1,6 @@
-// `.acme/files.json`: the versions of the files that results depend on, and what the calls of the last
-// accepted plan watch. Which call depends on which file is not stored: that follows from its arguments.
+// Reads and writes `.acme/files.json`: the versions of the files that results depend on, and the files that
+// the accepted plan's calls watch. Which call depends on which file is derived from its arguments, not
+// stored.
 
 import { publishBytes } from "@acme/hdf5";
 import { readTextNow } from "@acme/runtime/files";
@@ -15,21 +16,21 @@ import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
 import type { StoredRun } from "./run-file.js";
 
-/** What workers need to know of files, also those that a later coordinator starts. */
+/** The file information that workers need. It is stored so that a later coordinator can pass it on too. */
 export interface WatchedFiles {
-  /** When the plan looked at the files. Of those that have not changed since, it has the versions. */
+  /** When the plan checked the files. It has recorded the versions of all files that have not changed since. */
   readonly lookedMs: number;
-  /** Files that all calls name, and that each call looks at; none if they are too many. */
+  /** Files that all calls name, and that each call checks. Empty if there are too many. */
   readonly shared: readonly string[];
-  /** Folders that a call looks into if it names them. Not those that many calls name. */
+  /** Folders that a call scans if it names them. Folders that many calls name are excluded. */
   readonly folders: readonly string[];
   /** The scripts and programs of a command, as they were accepted. */
   readonly scripts: readonly (readonly [path: string, version: FileStamp])[];
-  /** The modules of a function whose texts are stored. */
+  /** The function's modules that are stored in the run folder. */
   readonly sources: readonly (readonly [path: string, sha256: string])[];
 }
 
-/** As it is stored. Paths are absolute, as seen from `cwd`. */
+/** The stored format. Paths are absolute, and refer to the project as it was located at `cwd`. */
 interface StoredRecord {
   readonly cwd: string;
   readonly versions?: FileEntries;
@@ -39,11 +40,11 @@ interface StoredRecord {
 
 export class FileRecord {
   readonly table: FileTable;
-  /** How many files a folder or glob of `makes` had when its call had ended. */
+  /** How many files each folder or glob in `makes` contained when its call ended. */
   readonly products: Map<string, number>;
-  /** The run is new, or was begun by a version that recorded no files. */
+  /** True if the run is new, or was started by a release that recorded no files. */
   readonly isFirst: boolean;
-  /** Undefined if its calls have not looked at their files: on Dask's workers, or in earlier versions. */
+  /** Undefined if the calls did not watch their files, as on Dask workers or in older releases. */
   watched: WatchedFiles | undefined;
   readonly #cwd: string;
   #stored: string;
@@ -51,12 +52,14 @@ export class FileRecord {
 
   private constructor(stored: StoredRecord | undefined, cwd: string, revision: number) {
     const move = moveBetween(stored?.cwd, cwd);
-    // The inputs of a copy may name its own files, or still those of the original.
+    // Keep both paths, because the inputs of a copied project may name either its own files or the
+    // original's.
     const both = <T>(entries: readonly (readonly [string, T])[] = []) => [
       ...entries,
       ...(move ? entries.map(([path, one]) => [move(path), one] as const) : []),
     ];
-    // It is written before `run.json`, so it may have the versions of a plan that was never accepted.
+    // This file is written before `run.json`, so it may contain versions from a plan that was never
+    // accepted.
     const entries = fileEntriesOf(stored ?? {});
     const isAccepted = ({ from = 0 }: FileVersion) => from <= revision;
     const accepted = entries.map(
@@ -71,12 +74,12 @@ export class FileRecord {
     this.#stored = stored?.cwd === cwd ? this.#besidesTable() : "";
   }
 
-  /** @throws NoRunError if it is damaged */
+  /** @throws NoRunError if the file is damaged */
   static async read({ run, paths }: StoredRun, cwd: string): Promise<FileRecord> {
     const text = readTextNow(paths.files);
     try {
       const stored = text === undefined ? undefined : (JSON.parse(text) as StoredRecord);
-      // They become parts of paths.
+      // Validate the hashes, because they become parts of paths.
       if (stored?.watched?.sources.some(([, sha256]) => !isFileName(sha256))) {
         throw new SyntaxError("the hash of a module is not valid");
       }
@@ -94,7 +97,7 @@ export class FileRecord {
     return JSON.stringify([[...this.products], this.watched]);
   }
 
-  /** Writes it if it has changed. */
+  /** Writes the record if it has changed. */
   save(path: string): Promise<void> {
     const write = async () => {
       const rest = this.#besidesTable();

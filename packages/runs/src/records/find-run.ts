@@ -1,5 +1,4 @@
-// Finds the run in a folder, which may hold those of several functions.
-// Changes nothing, and reads no results.
+// Finds a run in a folder, which may hold the runs of several functions.
 
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
@@ -35,7 +34,7 @@ export interface WhichRun {
   readonly name?: string | undefined;
 }
 
-/** @throws NoRunError if there is none, or several and no name */
+/** @throws NoRunError if the folder has no matching run, or has several and no name is given */
 export async function findRun(dir: string, { name }: WhichRun = {}): Promise<StoredRun> {
   const folder = givenFolder(dir);
   const runs: StoredRun[] = [];
@@ -60,7 +59,7 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
     throw new NoRunError(folder, `holds no run${there}: give the folder that has .acme in it`);
   }
   if (wanted.length === 1) return found;
-  // Programs and the command both ask, and neither says which of them it is.
+  // Show both spellings, because the caller may be either a program or the command line.
   const ways = `${nameText(found.run.name)} or ${nameText(found.run.name, "shell")}`;
   const inPython = `name=${JSON.stringify(found.run.name)}`;
   throw new NoRunError(
@@ -69,10 +68,10 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
   );
 }
 
-/** Whether a run in this folder has to be named. */
+/** Whether the folder holds several runs, so that a name is needed to select one. */
 export const holdsSeveral = (folder: string): boolean => guestsOf(folder).length > 1;
 
-/** The functions that have records there; undefined: the one that was first. */
+/** Lists the functions with records in the folder. An undefined entry stands for the folder's first function. */
 function guestsOf(folder: string): (string | undefined)[] {
   try {
     const entries = entriesIn(mainRecords(folder));
@@ -84,13 +83,17 @@ function guestsOf(folder: string): (string | undefined)[] {
   }
 }
 
-/** Which of the runs in a folder is meant. */
+/** Formats the option that selects a run by name. */
 export function nameText(name: string, reader?: Reader): string {
   if (reader === "python") return `name=${JSON.stringify(name)}`;
   return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
 }
 
-/** The same run as its records are now, for whoever has just become its owner. @throws NoRunError */
+/**
+ * Rereads a run's records, which may have changed before this process became the owner.
+ *
+ * @throws NoRunError
+ */
 export async function reopenRun({ paths }: StoredRun): Promise<StoredRun> {
   const run = await readRunFile(paths.run);
   if (run === undefined) throw new NoRunError(paths.folder, "no longer holds a run");

@@ -1,6 +1,24 @@
-// Appends to the journal `.acme/manifest.ndjson`, which has a line per event. The files of the results are
-// what is true: the journal saves opening each, and says under which revision of the plan it was made.
-// Calls appear under their numbers, not their positions.
+// Appends to the journal, `.acme/manifest.ndjson`, which has one JSON line per event. It saves readers from
+// opening every result, and records the revision under which each was computed.
+//
+// Invariants:
+// - The result files are authoritative. A result is complete before its `done` line is written, so a
+//   crash may leave a result without a line. The next session can adopt it.
+// - Only the run's owner appends. A session checks for a takeover before each write, and if it has
+//   displaced a silent owner, continues in a copy, so that owner's late writes are never read.
+// - Lines are never changed. Readers skip a partial line, and the next write starts a new line.
+// - Calls are identified by number (`i`), not by position.
+//
+// Example, with most fields omitted: call 1 fails, and the owner is killed just after a worker has stored
+// the result of call 2. The second session adopts that result and retries call 1.
+//
+//   {"state":"began","session":1}
+//   {"state":"done","i":0,"file":"f_0.h5","revision":0}
+//   {"state":"failed","i":1,"error":"Error: no data"}
+//   {"state":"done","i":2,"file":"f_2.h5","revision":0,"adopted":true}
+//   {"state":"began","session":2}
+//   {"state":"done","i":1,"file":"f_1.h5","revision":0}
+//   {"state":"ended"}
 
 import { writeSync } from "node:fs";
 import { copyFile, type FileHandle, open, rename } from "node:fs/promises";
@@ -15,7 +33,7 @@ import type { Ownership } from "./run-owner.js";
 import { isCount } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";
 
-/** Where and how one call ran; all that is known of it. */
+/** Where and how a call ran, as far as that is known. */
 export interface CallFacts extends CallUsage {
   readonly attempt?: number | undefined;
   /** Address or name of the worker. */
@@ -23,7 +41,7 @@ export interface CallFacts extends CallUsage {
   readonly host?: string | undefined;
   /** The batch system's id of the job that the worker belonged to. */
   readonly job?: string | undefined;
-  /** How long its last attempt took. */
+  /** The duration of the call's last attempt. */
   readonly ms?: number | undefined;
 }
 
@@ -37,7 +55,7 @@ export interface DoneEntry
   readonly t: number;
   readonly i: number;
   readonly code: string;
-  /** Undefined in the lines of earlier versions. */
+  /** Undefined in lines written by older releases. */
   readonly revision?: number | undefined;
   /** Written by a later session, which found the result on disk or restored it from the container. */
   readonly adopted?: true | undefined;
@@ -51,7 +69,7 @@ export interface FailedEntry extends CallFacts {
   readonly error: string;
 }
 
-/** A call was killed, and goes on in a larger job. */
+/** Records that a call was killed and is retried in a larger job. */
 export interface LargerEntry {
   readonly state: "larger";
   readonly t: number;
@@ -60,7 +78,7 @@ export interface LargerEntry {
   readonly size: { readonly memoryBytes?: number; readonly walltimeS?: number };
 }
 
-/** One line. */
+/** One line of the journal. */
 export type JournalEntry =
   | { readonly state: "began"; readonly t: number; readonly session: number; readonly code: string }
   | DoneEntry
@@ -71,9 +89,9 @@ export type JournalEntry =
 
 type JournalOwner = Pick<Ownership, "check" | "hasDisplaced">;
 
-/** Entries wait a moment for each other, and no caller waits for any. */
+/** Buffers entries briefly and writes them in batches, so that callers do not wait for I/O. */
 export class Journal {
-  /** What this session added. */
+  /** Totals for the entries that this session has added. */
   readonly #added = { computed: 0, failed: 0, ms: 0, hosts: new Set(), jobs: new Set() };
   readonly #path: string;
   readonly #handle: FileHandle;
@@ -81,7 +99,10 @@ export class Journal {
   #waiting: string[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  /** It may end with half a line, from a crash or a full disk, which would swallow the next one. */
+  /**
+   * True if the file may end with a partial line, after a crash or a full disk. The next write then starts
+   * a new line.
+   */
   #mayBeTorn: boolean;
 
   private constructor(path: string, handle: FileHandle, isEmpty: boolean, owner?: JournalOwner) {
@@ -92,8 +113,8 @@ export class Journal {
   }
 
   /**
-   * @param owner - if it has displaced another, it goes on in a copy: whatever that one appends when it wakes up
-   *   lands in a file that nobody reads
+   * @param owner - if it has displaced another owner, the journal is replaced by a copy, which the old
+   *   owner's open file handle cannot reach
    */
   static async open(path: string, owner?: JournalOwner): Promise<Journal> {
     const isCopied = owner?.hasDisplaced === true && existsNow(path);
@@ -107,19 +128,23 @@ export class Journal {
     return new Journal(path, handle, (await handle.stat()).size === 0, owner);
   }
 
-  /** To be called before files are changed by their paths. @throws RunFolderLostError */
+  /**
+   * Checks that this process still owns the run. Call this before changing files by path.
+   *
+   * @throws RunFolderLostError
+   */
   refuseUnlessHeld(): void {
     if (this.#owner === undefined || this.#owner.check() === "held") return;
     throw new RunFolderLostError(dirname(this.#path), "it was deleted, moved or taken over");
   }
 
-  /** The journal itself is open, and so is still the right one if its folder was moved. */
+  /** Checks only for a takeover. A moved folder is harmless here, because the journal is already open. */
   #refuseIfTaken(): void {
     if (this.#owner?.check() !== "taken") return;
     throw new RunFolderLostError(dirname(this.#path), "another process has taken the run over");
   }
 
-  /** Costs no I/O. What cannot be written is tried again with the next lines. */
+  /** Buffers an entry. If writing it fails, it is retried with the next batch. */
   add(entry: JournalEntry): void {
     this.#count(entry);
     this.#waiting.push(JSON.stringify(entry));
@@ -145,7 +170,7 @@ export class Journal {
     }
   }
 
-  /** What became of the calls of this session, and where they ran. */
+  /** The outcomes of this session's calls, and where they ran. */
   get summary() {
     const { computed, failed, ms, hosts, jobs } = this.#added;
     const hostNames = [...hosts].sort();
@@ -153,7 +178,11 @@ export class Journal {
     return { computed, failed, computeSeconds: ms / 1_000, hosts: hostNames, jobIds };
   }
 
-  /** Everything that was added is on the disk. @throws errors of the file system, such as NFS's quota */
+  /**
+   * Writes all entries and syncs them to disk.
+   *
+   * @throws errors of the file system, such as an exceeded NFS quota
+   */
   async sync(): Promise<void> {
     this.#flush();
     await this.#handle.sync();
@@ -161,7 +190,7 @@ export class Journal {
 
   async close(): Promise<void> {
     this.#tryToFlush();
-    // NFS repeats here that the quota is full, which `sync` has reported to whoever needs to know.
+    // NFS reports an exceeded quota again on close, but `sync` has already reported it.
     await this.#handle.close().catch(() => {});
   }
 
@@ -169,7 +198,7 @@ export class Journal {
     try {
       this.#flush();
     } catch {
-      // The lines are kept, and `sync` reports it if they never fit.
+      // The lines stay buffered, and `sync` throws if they still cannot be written.
     }
   }
 
@@ -186,7 +215,7 @@ export class Journal {
   }
 }
 
-/** Undefined for a line that is none. */
+/** Parses a journal line. Returns undefined if it is not a valid entry. */
 export function entryIn(line: string): JournalEntry | undefined {
   if (line === "") return undefined;
   try {
@@ -204,7 +233,7 @@ function isEntry(value: unknown): value is JournalEntry {
   if (value.state === "failed" || value.state === "outdated" || value.state === "larger")
     return true;
   if (value.state !== "done" || !("file" in value) || !("bytes" in value)) return false;
-  // These names are joined to the folder of the results, to be written and deleted.
+  // Validate the names, because they become paths that are written and deleted.
   const apart = ("apart" in value && value.apart) || [];
   if (!Array.isArray(apart) || ![value.file, ...apart].every(isFileName)) return false;
   return Number.isSafeInteger(value.bytes);

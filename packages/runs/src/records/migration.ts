@@ -1,5 +1,5 @@
-// Everything that is known of the run folders of earlier versions (schemas 1 and 2). Their records are
-// translated as they are read; a folder becomes schema 3 only when a map's plan for it is accepted.
+// Supports the run folders of older releases (schemas 1 and 2). Their records are converted as they are
+// read. A folder is upgraded to schema 3 only when a new plan for it is accepted.
 import { basename, resolve } from "node:path";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
 import type { FileEntries, FileStamp, FileVersion } from "../core/file-versions.js";
@@ -11,10 +11,10 @@ import type { RunPaths } from "./run-paths.js";
 
 const currentSchema = 3;
 
-/** Schema 3 with results in packs, which earlier versions would take for missing. */
+/** Schema 3 with results in packs, which older releases would consider missing. */
 const packedSchema = 4;
 
-/** Only packed runs get the newer schema, so that earlier versions can go on with all others. */
+/** Only packed runs get the newer schema, so that older releases can still resume all other runs. */
 export const schemaFor = (output: RunFile["output"]): RunFile["schema"] =>
   output === "packed" ? packedSchema : currentSchema;
 
@@ -24,13 +24,13 @@ export const isReadableSchema = (schema: unknown): boolean =>
 /** Whether the folder was last planned by an earlier version, whose workers recorded no files. */
 export const isOlderRun = ({ schema }: RunFile): boolean => schema < currentSchema;
 
-/** What a run of any schema becomes with its next plan, before that plan's own changes. */
+/** Upgrades a run's description to the current schema, as the basis for its next plan. */
 export const migratedRun = (run: RunFile): RunFile =>
   isOlderRun(run) ? { ...run, schema: currentSchema, migratedAt: run.revision ?? 0 } : run;
 
 /**
- * The revision of a journal line that names none. Earlier versions wrote a line `outdated` for each result
- * that an update did not keep, so all others are valid for their last revision.
+ * Returns the revision for journal lines that have none. Older releases wrote an `outdated` line for each
+ * result that an update dropped, so all other results are valid for the last revision that they planned.
  */
 export const revisionOfOlderLines = (run: RunFile): number =>
   run.migratedAt ?? (isOlderRun(run) ? (run.revision ?? 0) : 0);
@@ -39,7 +39,7 @@ export const revisionOfOlderLines = (run: RunFile): number =>
 export const isOlderRevision = (run: RunFile, revision: number): boolean =>
   isOlderRun(run) || revision <= (run.migratedAt ?? -1);
 
-/** Such a line: whatever file has the name of this call is no result, until a later line says so. */
+/** A journal line from older releases. The call's file is invalid until a later `done` line. */
 export interface OutdatedEntry {
   readonly state: "outdated";
   readonly t: number;
@@ -49,7 +49,7 @@ export interface OutdatedEntry {
 /** `files.json` of schemas 1 and 2: one version of each file, and the revision in which it last changed. */
 type OlderFiles = readonly (readonly [string, FileStamp & { readonly since?: number }])[];
 
-/** Differs from every file. */
+/** Stands for a version that was not recorded, and never matches a real file. */
 const lostVersion: FileVersion = { bytes: -1, mtimeMs: 0, sha256: "unknown", from: 0 };
 
 export function fileEntriesOf(stored: {
@@ -63,14 +63,14 @@ export function fileEntriesOf(stored: {
   });
 }
 
-/** Where a run was begun whose `run.json` is too old to say so. */
+/** Reads from the provenance where a run was started, if its `run.json` is too old to record that. */
 export async function firstPlace({ provenance, folder }: RunPaths): Promise<RunPlace | undefined> {
   const [{ folder: cwd, options } = {}] = await sessionsIn(provenance);
   if (cwd === undefined) return undefined;
   return { cwd, folder: resolve(cwd, options?.outputDir ?? basename(folder)) };
 }
 
-/** The first version stacked results as float64 unless it was told otherwise; such a run goes on as it began. */
+/** The first release stacked results as float64 by default. Runs that it started keep that type. */
 export function rulesAsBegun(rules: StorageRules, { resultDtype }: RunFile): StorageRules {
   const isOlder = rules.layout !== null && rules.dtype === null && resultDtype === "float64";
   return isOlder ? { ...rules, dtype: "float64" } : rules;
@@ -80,11 +80,11 @@ export function rulesAsBegun(rules: StorageRules, { resultDtype }: RunFile): Sto
 export const lacksFields = (hasFields: boolean, payloadNames: readonly string[]): boolean =>
   !hasFields && payloadNames.some((name) => /\.(?:msgpack|pickle)$/.test(name));
 
-/** What the first version recorded of a function: a hash without the modules that it imports. */
+/** Returns a function's hash as the first release computed it, without the imported modules. */
 export const olderCodeHash = (frames: readonly Uint8Array[]): string | undefined =>
   formerCodeHash(frames);
 
-/** Earlier versions packed a command as a function of their own installation, bound to these frames. */
+/** Extracts a command's frames from the older format, which bound them to that installation's `runCommand`. */
 export const olderCommandFrames = (
   frames: readonly Uint8Array[],
 ): readonly Uint8Array[] | undefined => boundArgument(frames, "runCommand");

@@ -1,5 +1,5 @@
-// `.acme/.observed/`: what workers have recorded of their calls. Each thread appends to a file of its own,
-// so that nothing is lost with a coordinator; the owner of the run merges those files into one.
+// Reads and merges the workers' file observations in `.acme/.observed/`. Each worker thread appends to its
+// own file, so losing a coordinator loses no observations. The run's owner merges these files into one.
 
 import { mkdir, open, rename } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,7 +12,7 @@ import type { Move } from "./project-move.js";
 import type { RunPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
-/** In the order of their names, the files hold the lines of each process in the order of its calls. */
+/** The names sort so that each process's lines are read in call order. */
 const merged = "0-all.ndjson";
 const mergingPrefix = "1-";
 
@@ -31,7 +31,7 @@ export async function readObservations(
       try {
         if (text !== "") observations.add(moved(parsed(text), moveFrom));
       } catch {
-        // A line that a crash has torn belongs to a result that was not published.
+        // Skip a partial line from a crash. Its result was never published.
       }
       if (++count % rerunLimits.linesPerTurn === 0) await nextTurn();
     }
@@ -68,7 +68,8 @@ function moved(line: ObservedLine, moveFrom: (cwd: string) => Move | undefined):
 }
 
 /**
- * Merges the files of workers, so that their number does not grow with each start. Only for the owner.
+ * Merges the workers' files, so that they do not accumulate over sessions. Only the run's owner may call
+ * this.
  *
  * @param own - lines to add
  */
@@ -83,7 +84,8 @@ export async function mergeObservations(
   const all = await open(join(observed, merged), "a");
   try {
     for (const name of names) {
-      // A worker that is still running starts a new file, instead of appending to one that goes.
+      // Rename first, so that a running worker starts a new file instead of appending to one that is about
+      // to be deleted.
       const path = join(observed, `${mergingPrefix}${name}`);
       await rename(join(observed, name), path);
       await all.appendFile(`\n${textOf(path)}`);

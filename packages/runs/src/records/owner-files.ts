@@ -1,22 +1,22 @@
-// The files of a run's owners, and how to read their heartbeat. It loads very little, since
-// each job of a detached run has a process that watches it.
+// The format of a run's ownership tokens, and a reader for their heartbeat. This module loads very little,
+// because every job of a detached run has a process that watches the heartbeat.
 
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { isGone } from "@acme/runtime/files";
 
 export interface Token {
-  /** Tells this token from one of the same number in a folder that was created again. Not in older ones. */
+  /** Distinguishes this token from one with the same number in a recreated folder. Older tokens lack it. */
   readonly id?: string | undefined;
   readonly host: string;
   readonly pid: number;
-  /** In which `pid` is valid: containers share the name of their host. Not in older tokens. */
+  /** The namespace in which `pid` is valid, since OS containers may share a host name. Older tokens lack it. */
   readonly pidNamespace?: string | undefined;
   readonly started: string;
-  /** Tells a process from a later one with its id, and a machine from itself before a restart. */
+  /** The machine's boot id and the process's start time, which reveal a reused pid. */
   readonly birth: string;
   readonly released: boolean;
-  /** The batch job of a coordinator. Jobs may be suspended, so a process that exists is not enough. */
+  /** The coordinator's batch job. Jobs can be suspended, so such an owner needs a heartbeat to count as alive. */
   readonly job?: string | undefined;
 }
 
@@ -32,18 +32,22 @@ export async function numbersIn(folder: string): Promise<number[]> {
   return numbers.sort((a, b) => a - b);
 }
 
-/** The newest token as it is now. */
+/** The current state of the newest token. */
 export interface Heartbeat {
-  /** Counts the owners; 0 if there was none. */
+  /** The token's number, or 0 if the run has never had an owner. */
   readonly owner: number;
   /** Changes with each heartbeat; null if the run has been released. */
   readonly beat: string | null;
-  /** By the clock of the file system. */
+  /** The time of the last heartbeat, by the file system's clock. */
   readonly atMs?: number;
   readonly job?: string | undefined;
 }
 
-/** For a process that watches the owner by its own clock. @throws errors of the file system */
+/**
+ * Reads the current heartbeat, for a process that polls it and measures silence by its own clock.
+ *
+ * @throws errors of the file system
+ */
 export async function heartbeatOf(folder: string): Promise<Heartbeat> {
   const owner = (await numbersIn(folder)).at(-1) ?? 0;
   if (owner === 0) return { owner, beat: null };
@@ -54,7 +58,7 @@ export async function heartbeatOf(folder: string): Promise<Heartbeat> {
     return released ? { owner, beat: null } : { owner, beat: `${owner} ${atMs}`, atMs, job };
   } catch (error) {
     if (error instanceof SyntaxError) return { owner, beat: null };
-    // Its successor has just removed it.
+    // The next owner has just removed this token.
     if (isGone(error)) return { owner, beat: `${owner}` };
     throw error;
   }

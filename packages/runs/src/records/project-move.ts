@@ -1,5 +1,5 @@
-// Finds a project that was renamed or copied with its run folder, and translates the paths that the
-// run has recorded. Whether the files there are the same is checked by others.
+// Detects that a project was renamed or copied along with its run folder, and translates the paths that the
+// run has recorded.
 
 import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
@@ -30,7 +30,10 @@ export function workingFolder(before: RunPlace | undefined, folder: string): str
   return !isThere || isCopy(beside, before.cwd, now.folder) ? beside : before.cwd;
 }
 
-/** False if the run has stayed where it was, and is only started from some other directory. */
+/**
+ * Whether a run is being resumed in the same project, possibly moved. False if only the working directory
+ * differs.
+ */
 export function isSameProject(before: RunPlace | undefined, now: RunPlace): boolean {
   if (before === undefined || before.cwd === now.cwd) return true;
   return (
@@ -40,7 +43,7 @@ export function isSameProject(before: RunPlace | undefined, now: RunPlace): bool
   );
 }
 
-/** Tells a copy of the project from a place to which only the results were moved. */
+/** Whether `candidate` is a copy of the project, rather than a folder to which only the results were moved. */
 function isCopy(candidate: string, original: string, folder: string): boolean {
   const [top] = relative(candidate, folder).split(sep);
   const names = namesInSync(candidate).filter((name) => name !== top);
@@ -48,12 +51,13 @@ function isCopy(candidate: string, original: string, folder: string): boolean {
   return common.length > 0 && 2 * common.length >= names.length;
 }
 
-/** Gives an absolute path or a file URL its new place; any other text stays as it is. */
+/** Translates an absolute path or file URL to its new location. Returns other strings unchanged. */
 export type Move = (text: string) => string;
 
 /**
- * What was below the working directory has moved with it. What was beside it has moved too if it is
- * found at the new place; that holds for installed packages as well, which a copy may lack.
+ * Returns the path translation for a project that has moved. Paths inside the working directory always
+ * move. Paths next to it, and installed packages, which a copy may lack, move only if they are found at the
+ * new location.
  *
  * @returns undefined if nothing has moved
  */

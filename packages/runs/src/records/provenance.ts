@@ -1,5 +1,5 @@
-// `provenance.json`, for whoever finds the results in five years: who started the run, when, where,
-// and with which versions and options. Nothing here decides whether a result is valid.
+// Reads and writes `provenance.json`, the long-term record of who started a run, when, where, and with
+// which versions and options. It has no effect on whether results are valid.
 
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
@@ -20,14 +20,14 @@ export const { version } = require("@acme/runs/package.json") as { version: stri
 export interface SessionFacts {
   /** Address of the scheduler. */
   readonly scheduler: string;
-  /** Whose client it is, in words. */
+  /** A human-readable description of where the cluster came from. */
   readonly origin?: string | undefined;
 }
 
 /** What is known when a session begins. */
 export type SessionStart = Awaited<ReturnType<typeof sessionStart>>;
 
-/** @param command - of a detached run, the one that submitted it */
+/** @param command - the command line; for a detached run, the one that submitted it */
 export async function sessionStart(command: readonly string[] = process.argv) {
   return {
     user: userName(),
@@ -55,7 +55,7 @@ function userName(): string {
   }
 }
 
-/** The commit of a folder; `modified`: there were changes that are in no commit. */
+/** Returns the folder's git commit, and whether there are uncommitted changes. */
 async function currentCommit(folder: string) {
   const args = ["status", "--porcelain=v2", "--branch", "--untracked-files=no"];
   const options = { cwd: folder, timeout: recordLimits.gitMs };
@@ -66,14 +66,14 @@ async function currentCommit(folder: string) {
   return commit === undefined ? undefined : { commit, modified: /^[^#]/m.test(status) };
 }
 
-/** What an update changes. */
+/** Returns the container attributes that an update can change. */
 export const revisionAttributes = ({ code, inputs, revision }: RunFile): Attributes => ({
   code_hash: code.at(-1)?.sha256 ?? "",
   inputs_hash: inputs.sha256,
   ...(revision ? { inputs_revision: BigInt(revision) } : {}),
 });
 
-/** What the container says of the session that it was written by. */
+/** Returns the container attributes that describe the session which writes it. */
 export function provenanceAttributes(run: RunFile, start: SessionStart): Attributes {
   const { git, user, host, command } = start;
   return {
@@ -94,18 +94,18 @@ interface SessionRecord {
   readonly where: SessionFacts | undefined;
   readonly options: unknown;
   readonly codeHash: string;
-  /** Results of earlier sessions that were there at the start. */
+  /** The number of results that already existed when the session started. */
   readonly found: number;
-  /** What became of its calls, and where they ran. */
+  /** The outcomes of the session's calls, and where they ran. */
   readonly calls: object;
   readonly ended?: string;
   readonly outcome?: string;
 }
 
 /**
- * Writes `provenance.json` with this session in it; those of others stay.
+ * Adds or updates this session in `provenance.json`, and keeps the other sessions.
  *
- * @param after - the file is replaced only once this has succeeded
+ * @param after - the file is replaced only once this promise has resolved
  */
 export async function writeProvenance(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
@@ -122,14 +122,14 @@ export async function writeProvenance(
   await publishBytes(paths.provenance, [Buffer.from(text)], { replace: true, after });
 }
 
-/** What the user said of the run when it was begun, unless it is said anew. */
+/** Reads the container attributes of earlier sessions, which apply unless this session overrides them. */
 export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
     const stored = await decodeValue(readFrames(path), { onlyData: true });
     const { git_commit: _, ...kept } = stored as Attributes;
     return kept;
   } catch {
-    // They were never needed to go on.
+    // A run can be resumed without them.
     return {};
   }
 }
@@ -142,7 +142,7 @@ interface StoredSession {
   readonly options?: { readonly outputDir?: string; readonly container?: string };
 }
 
-/** None if the file is missing or damaged. */
+/** Returns the recorded sessions, or an empty list if the file is missing or damaged. */
 export async function sessionsIn(path: string): Promise<StoredSession[]> {
   try {
     const { sessions } = JSON.parse(readTextNow(path) ?? "");
@@ -152,7 +152,7 @@ export async function sessionsIn(path: string): Promise<StoredSession[]> {
   }
 }
 
-/** Whether the last start that said so has asked for a container of links. */
+/** Whether the latest session that set the `container` option asked for links. */
 export async function wantsLinks({ provenance }: RunPaths): Promise<boolean> {
   const kinds = (await sessionsIn(provenance)).map(({ options }) => options?.container);
   return kinds.findLast(Boolean) === "linked";

@@ -1,5 +1,5 @@
-// What a run is, written before its first call: `run.json` and the numbers of its calls.
-// Comparing them with those of a later map is not done here.
+// Reads and writes the description of a run, which is stored before its first call: `run.json` and the call
+// numbers.
 
 import { publishBytes } from "@acme/hdf5";
 import { readTextNow, systemCodeOf } from "@acme/runtime/files";
@@ -14,7 +14,12 @@ import type { RunFile, StoredRun } from "./run-file.js";
 import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
-/** @param isGuest - another function was in the folder first @throws NoRunError */
+/**
+ * Loads a run's call list and builds its description.
+ *
+ * @param isGuest - whether another function used the folder first
+ * @throws NoRunError
+ */
 export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<StoredRun> {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
@@ -26,14 +31,14 @@ export async function knownRun(run: RunFile, folder: string, isGuest: boolean): 
     if (revision)
       throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
   }
-  // They become parts of file names.
+  // Validate the numbers, because they become parts of file names.
   if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isCount)) {
     throw new NoRunError(paths.calls, "is damaged: the number of a call is not valid");
   }
   return describedRun({ ...run, place }, folder, isGuest, calls);
 }
 
-/** A run by records that may not have been written yet. */
+/** Builds a run's description from records in memory, which may not have been written yet. */
 export function describedRun(
   run: RunFile,
   folder: string,
@@ -45,7 +50,7 @@ export function describedRun(
   return { run, rules: rulesOf(run), paths, calls };
 }
 
-/** @returns undefined if there is none */
+/** Reads and validates `run.json`. Returns undefined if it does not exist. */
 export async function readRunFile(path: string): Promise<RunFile | undefined> {
   let text: string | undefined;
   try {
@@ -68,7 +73,7 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
     const why = `was written by a newer version (schema ${run.schema}): use that one`;
     throw new NoRunError(path, why);
   }
-  // Paths are made of these, which must not lead out of the folder.
+  // These values become parts of paths, and must not lead out of the folder.
   const isHash = (hash: unknown) => hash === undefined || isFileName(hash);
   const hasCode =
     Array.isArray(run.code) &&
@@ -84,8 +89,8 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
 }
 
 /**
- * The name of a function in the files of a folder, where runs may be: that of its own run, which an earlier
- * version may have named otherwise, and never that of another function.
+ * Chooses the name for a function's files in a folder. Reuses the name of its existing run, which an older
+ * release may have chosen differently, and avoids the names of other functions.
  */
 export async function recordedName(
   fn: { readonly name: string },
@@ -94,7 +99,7 @@ export async function recordedName(
   const usual = fileNameOf(fn);
   const former = plainFileNameOf(fn);
   const title = fn.name || "anonymous";
-  // What is wrong with the folder is told by whoever makes the run.
+  // Ignore errors here. They are reported when the run is opened.
   const read = (name: string, isGuest: boolean) =>
     readRunFile(runPaths(runFolder, { name, isGuest }).run).catch(() => undefined);
   const main = await read(usual, false);
@@ -108,8 +113,8 @@ export async function recordedName(
 }
 
 /**
- * @param after - the file gets its name only once this has succeeded
- * @returns false if there is one already and it is not to be replaced
+ * @param after - the file gets its final name only once this promise has resolved
+ * @returns false if the file already exists and `replace` is false
  */
 export async function writeRunFile(
   path: string,
@@ -121,11 +126,11 @@ export async function writeRunFile(
   return (await publishBytes(path, [content], { replace, after })).published;
 }
 
-/** Whether results are to be looked for in the container, and not in files of their own. */
+/** Whether the results are stored in the container instead of per-call files. */
 export const isInContainer = ({ output, tidied }: RunFile): boolean =>
   output === "single" || tidied === true;
 
-/** How results are stored, as JSON can say it. */
+/** Converts storage rules to their form in `run.json`. */
 export function storedRules({ layout, dtype, kind = "files" }: StorageRules) {
   const slot = layout?.slot.map((size) => (size === Number.POSITIVE_INFINITY ? "inf" : size));
   const resultShape = layout === null || slot === undefined ? null : { slot, at: layout.stackAt };
@@ -140,6 +145,6 @@ function rulesOf(run: RunFile): StorageRules {
   return { layout, dtype, kind };
 }
 
-/** The stored warnings of a run. They are shown on terminals, and somebody else may have written them. */
+/** Returns a run's stored warnings without control characters, since they are untrusted and shown on terminals. */
 export const warningsOf = ({ warnings }: RunFile): string[] =>
   Array.isArray(warnings) ? warnings.map((one) => `${one?.text}`.replaceAll(/\p{Cc}/gu, " ")) : [];

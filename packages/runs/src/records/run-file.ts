@@ -1,21 +1,20 @@
-// The content of `run.json`, and a run as it is known from that file.
-// Only types.
+// Types for `run.json` and for the description of a stored run.
 import type { CallList } from "../core/match-calls.js";
 import type { FileOutputKind, StorageRules } from "../files/result-values.js";
 import type { RunPlace } from "./project-move.js";
 import type { RunPaths } from "./run-paths.js";
 
-/** What is written; `schema` changes when an older reader would misunderstand. */
+/** The content of `run.json`. `schema` changes whenever an older release would misread the folder. */
 export interface RunFile {
-  /** The older ones are explained in `migration.ts`. */
+  /** See `migration.ts` for the differences between schemas. */
   readonly schema: 1 | 2 | 3 | 4;
-  /** The last revision that an earlier version has planned. */
+  /** The last revision that was planned under an older schema. */
   readonly migratedAt?: number;
   readonly runId: string;
   /** The function's own name, and its name in file names. */
   readonly function: string;
   readonly name: string;
-  /** null: as many as came. */
+  /** The number of calls. Null if it was not known in advance. */
   readonly count: number | null;
   readonly created: string;
   readonly resultShape: { readonly slot: readonly (number | "inf")[]; readonly at: number } | null;
@@ -25,54 +24,60 @@ export interface RunFile {
   readonly fsync: boolean;
   /** The container holds all results, and the files of the calls may be gone. */
   readonly tidied?: true;
-  /** From which the seeds of calls are made; default 0. */
+  /** The run's seed, from which the calls' seeds are derived. Defaults to 0. */
   readonly seed?: number;
   /** Counts the accepted plans that differed from the one before; default 0. */
   readonly revision?: number;
-  /** Where it was started last; the paths in its function and inputs are those of that place. */
+  /** Where the run was last started. Paths in its function and inputs refer to that location. */
   readonly place?: RunPlace | undefined;
   /** The file of a Python function whose text is stored. */
   readonly pythonFile?: string | undefined;
   /** Every version of the code that was accepted, the newest last. */
   readonly code: readonly CodeVersion[];
-  /** Patterns of files that are no dependencies. */
+  /** Patterns of files that do not count as dependencies. */
   readonly ignore?: readonly string[] | undefined;
-  /** What makes its results doubtful. */
+  /** Warnings that results may be outdated or unreliable. */
   readonly warnings?: readonly RunWarning[] | undefined;
   readonly inputs: {
     readonly sha256: string;
     readonly bytes: number;
-    /** False: too large to keep, so that a run goes on only where its inputs are made again. */
+    /**
+     * False if the inputs are lazy or too large to store. Only a program that recreates them can then
+     * resume the run.
+     */
     readonly stored: boolean;
   };
 }
 
 export interface CodeVersion {
-  /** The `code_hash` of its results. */
+  /** The `code_hash` of the results computed with this version. */
   readonly sha256: string;
-  /** The hash in the name of the function's file; default: the same. */
+  /** The hash in the name of the stored function's file. Defaults to `sha256`. */
   readonly stored?: string;
   /** The hash of the function and its files as they were last seen, if that is not `sha256`. */
   readonly alias?: string;
   readonly since: string;
-  /** The first revision that had it; default 0. */
+  /** The first revision that used this version. Defaults to 0. */
   readonly revision?: number;
-  /** What had changed, if a plain resume took it over with a warning. */
+  /** Describes the change, if a resume without `update` accepted this version with a warning. */
   readonly doubt?: string;
 }
 
 export interface RunWarning {
   /**
-   * `files`: each plan finds these anew. `inputs`: of how they were read. `calls`: of what they did.
-   * `session`: why calls wait or have stopped, until the next plan.
+   * The subject of the warning:
+   * - `files`: input files. Each plan recomputes these warnings.
+   * - `inputs`: how the inputs were read.
+   * - `calls`: something that calls did.
+   * - `session`: why calls are waiting or have stopped. The next plan clears these.
    */
   readonly of: "files" | "inputs" | "calls" | "session";
   readonly text: string;
-  /** The revision whose results it is about, for those of calls. */
+  /** For a `calls` warning, the revision whose results it concerns. */
   readonly revision?: number;
 }
 
-/** A run as its folder tells it. */
+/** A run as described by the records in its folder. */
 export interface StoredRun {
   readonly run: RunFile;
   readonly rules: StorageRules;

@@ -1,7 +1,17 @@
-// Who is working on a run. Owners are numbered tokens in its records, the highest of which counts. A number
-// is made once, by a hard link that succeeds for one process only, and never again, so that of two who
-// find a dead owner one wins. Numbers start again at 1 in a folder that was deleted and created anew, so an
-// owner recognizes its own token by a random id.
+// Ensures that only one process, the owner, works on a run at a time. Ownership is recorded in numbered
+// token files, `owner-<n>.json`, in the run's records folder.
+//
+// Invariants:
+// - The token with the highest number identifies the owner.
+// - A process claims the next number only if the owner has released the run, is known to be dead, or
+//   has sent no heartbeat for `silentMs`. A live local process outside a batch job is never displaced.
+// - A token is created with a hard link, which succeeds for only one of several competing processes.
+// - The winner deletes the older tokens. A displaced owner notices this in `check` or `refresh`.
+// - Numbers restart at 1 in a recreated folder, so an owner recognizes its token by a random id.
+//
+// Example: A holds `owner-1.json`, and its job is suspended. Two minutes later, B and C both find its
+// heartbeat stale, and try to create `owner-2.json`. B succeeds and deletes `owner-1.json`. C tries again,
+// finds B alive, and throws `RunInUseError`. When A wakes up, `check` returns `taken`, and A stops writing.
 
 import { randomUUID } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
@@ -27,25 +37,25 @@ import { isLink } from "./run-trust.js";
 /** The batch job that claims a run. */
 export interface ClaimingJob {
   readonly job?: string | undefined;
-  /** A job that is known to have ended, so that nobody has to wait for its silence. */
+  /** A job that is known to have ended. Its token can be taken over without waiting for the heartbeat to expire. */
   readonly endedJob?: string | undefined;
 }
 
-/** What those who work on a run need of its token. */
+/** The part of the token that code working on a run needs. */
 export type Ownership = Pick<
   OwnerToken,
   "check" | "hasDisplaced" | "refresh" | "abandon" | "release"
 >;
 
-/** What this process holds while it works on a run. */
+/** This process's ownership of a run. */
 export class OwnerToken {
-  /** The owner before had only fallen silent, and may wake up. */
+  /** True if the previous owner was only silent, not known to be dead, and so may still wake up. */
   hasDisplaced = false;
   readonly #folder: string;
   readonly #number: number;
   readonly #token: Token;
   #heartbeat: NodeJS.Timeout | undefined;
-  /** A heartbeat that is under way must not undo the release. */
+  /** Serializes writes, so that a heartbeat in progress cannot undo the release. */
   #writing: Promise<unknown> = Promise.resolve();
 
   private constructor(folder: string, number: number, token: Token) {
@@ -55,10 +65,10 @@ export class OwnerToken {
   }
 
   /**
-   * Takes a run over from whoever has let it go, or is dead.
+   * Makes this process the owner of a run that has no live owner.
    *
-   * @param folder - the folder of its records
-   * @throws RunInUseError if its owner lives
+   * @param folder - the run's records folder
+   * @throws RunInUseError if the current owner is alive
    */
   static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
@@ -72,7 +82,7 @@ export class OwnerToken {
       const mine = new OwnerToken(folder, newest + 1, token);
       mine.hasDisplaced = before === "silent";
       if (!(await mine.#publish())) continue;
-      // From now on, since opening a large run may take longer than others wait for a sign of life.
+      // Start the heartbeat now, because opening a large run may take longer than the heartbeat timeout.
       const beat = () => mine.refresh().catch(() => {});
       const everyMs = job === undefined ? recordLimits.heartbeatMs : recordLimits.jobHeartbeatMs;
       mine.#heartbeat = setInterval(beat, everyMs).unref();
@@ -84,18 +94,18 @@ export class OwnerToken {
     );
   }
 
-  /** True if nobody was faster. */
+  /** Creates the token file. Returns false if another process won the race. */
   async #publish(): Promise<boolean> {
     const path = tokenPath(this.#folder, this.#number);
     try {
       if (!(await publishBytes(path, [this.#bytes(false)])).published) return false;
     } catch (error) {
-      // Whoever was faster has tidied up, and taken what we were writing along.
+      // The winner's cleanup has deleted our temporary file.
       if (error instanceof Hdf5Error && isGone(error.cause)) return false;
       throw error;
     }
     const numbers = await numbersIn(this.#folder);
-    // A number is free again once its owner's successor has tidied up: then that one counts.
+    // Our number may have been free only because a later owner deleted its token. That owner wins.
     if (numbers.at(-1) !== this.#number) {
       await removeFile(path);
       return false;
@@ -107,10 +117,11 @@ export class OwnerToken {
   }
 
   /**
-   * Whether this process still owns the run. Synchronous, so that nothing comes between it and a write.
+   * Checks whether this process still owns the run. Synchronous, so that a write can follow without
+   * yielding.
    *
-   * @returns `taken` if another process has taken the run over, `gone` if its folder was moved, deleted
-   *   or replaced
+   * @returns `taken` if another process has taken the run over, `gone` if its folder was moved, deleted or
+   *   replaced
    */
   check(): "held" | "taken" | "gone" {
     try {
@@ -119,7 +130,7 @@ export class OwnerToken {
         ? "held"
         : "gone";
     } catch (error) {
-      // A server that is away for a moment says nothing about the owner.
+      // A temporary file server error does not mean that ownership was lost.
       if (!isGone(error)) return "held";
       return existsNow(this.#folder) ? "taken" : "gone";
     }
@@ -130,9 +141,9 @@ export class OwnerToken {
   }
 
   /**
-   * Says that the owner is alive.
+   * Renews the heartbeat.
    *
-   * @throws RunFolderLostError if the token, or the folder, is gone
+   * @throws RunFolderLostError if the token or the folder is gone
    */
   refresh(): Promise<void> {
     const writing = this.#writing.then(() => this.#heartbeat && this.#rewrite(false));
@@ -140,7 +151,7 @@ export class OwnerToken {
     return writing;
   }
 
-  /** Stops the heartbeat, and leaves the token as it is: for a folder that is gone or in other hands. */
+  /** Stops the heartbeat without changing the token. Used when the folder is gone or has been taken over. */
   async abandon(): Promise<void> {
     clearInterval(this.#heartbeat);
     this.#heartbeat = undefined;
@@ -153,8 +164,8 @@ export class OwnerToken {
   }
 
   /**
-   * In place and with the same length: readers never see half a token, a full disk has room for it, and the
-   * server's clock dates it.
+   * Overwrites the token in place with the same length. Readers thus never see a partial token, the write
+   * works on a full disk, and the file server's clock sets the timestamp.
    */
   async #rewrite(released: boolean): Promise<void> {
     try {
@@ -187,11 +198,11 @@ interface Look {
   readonly endedJob?: string | undefined;
 }
 
-/** Whether a living process works on the run with these records. */
+/** Whether the run with this records folder has a live owner. */
 export const isOwned = async (folder: string, look?: Look): Promise<boolean> =>
   (await ownerOf(folder, look)) !== undefined;
 
-/** The living process that works on the run with these records. */
+/** Returns the live owner of the run with this records folder, if any. */
 export async function ownerOf(
   folder: string,
   look?: Look,
@@ -207,7 +218,10 @@ export async function ownerOf(
   }
 }
 
-/** Saves the next owner from waiting for the silence of one that is known to have ended. */
+/**
+ * Releases the token of an owner that is known to have exited, so that the next owner need not wait for a
+ * timeout.
+ */
 export async function releaseDead(
   folder: string,
   { host, pid }: Partial<Pick<Token, "host" | "pid">>,
@@ -218,12 +232,16 @@ export async function releaseDead(
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid) return;
   if (isLocal(token) && (await livesHere(token))) return;
-  // Replaced, not written in place: it may be a link.
+  // Replace the file instead of writing in place, because it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
 }
 
-/** @returns whether its owner is known to have ended, or has only fallen silent @throws RunInUseError */
+/**
+ * Returns whether a token's owner is known to have ended or is only silent.
+ *
+ * @throws RunInUseError if the owner is alive
+ */
 async function refuseLiving(
   folder: string,
   number: number,
@@ -234,9 +252,9 @@ async function refuseLiving(
   try {
     token = JSON.parse(await readFile(path, "utf8")) as Token;
   } catch (error) {
-    // Gone meanwhile, or emptied by a loss of power, of which its owner died.
+    // The token was just deleted, or was emptied by a power failure that also killed its owner.
     if (error instanceof SyntaxError || isGone(error)) return "ended";
-    // A token that cannot be read just now says nothing of its owner.
+    // Any other read error is no evidence that the owner is dead.
     throw error;
   }
   if (token.released || (token.job !== undefined && token.job === look?.endedJob)) return "ended";
@@ -247,7 +265,7 @@ async function refuseLiving(
   return "silent";
 }
 
-/** Undefined where the system does not tell. */
+/** Returns this process's pid namespace, or undefined if the system does not report it. */
 const ownPidNamespace = (): string | undefined =>
   orElse(() => readlinkSync("/proc/self/ns/pid"), undefined);
 
@@ -261,7 +279,7 @@ async function livesHere({ pid, birth }: Token): Promise<boolean> {
   return now === "" || birth === "" || now === birth;
 }
 
-/** Measured by the file system's own clock, which hosts need not agree with. */
+/** Whether the heartbeat is recent. Uses the file system's clock, because the hosts' clocks may differ from it. */
 function spokeLately(folder: string, path: string, { mayWrite = true }: Look = {}): boolean {
   const isLinked =
     isLink(folder) || (basename(dirname(folder)) === ".acme" && isLink(dirname(folder)));
@@ -269,27 +287,24 @@ function spokeLately(folder: string, path: string, { mayWrite = true }: Look = {
   try {
     if (mayWrite && !isLinked) nowMs = readFileClock(folder).fileMs;
   } catch (error) {
-    // With a full quota of files, this host's clock has to do.
+    // If the quota leaves no room for the probe file, use this host's clock.
     if (!isGone(error) && !isOutOfSpace(error)) throw error;
   }
   const token = statNow(path);
   return token !== undefined && nowMs - token.mtimeMs < recordLimits.silentMs;
 }
 
-/** When a process and its machine were started; empty where the system does not tell. */
+/** Returns the machine's boot id and a process's start time, or an empty string if they are unavailable. */
 async function birthOf(pid: number): Promise<string> {
   const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => undefined);
   const stat = processStat(pid);
   return boot === undefined || stat === undefined ? "" : `${boot.trim()} ${stat.startTicks}`;
 }
 
-/**
- * Looks after the folder of a run while it goes on: tells the run that the folder is gone or in other
- * hands.
- */
+/** Watches the run folder during a session, and signals when it is deleted, moved or taken over. */
 export class FolderWatch {
   readonly #owner: Ownership;
-  /** Undefined until the folder of the results has been made. */
+  /** Undefined until the payload folder has been created. */
   #payload: string | undefined;
   readonly #controller = new AbortController();
   readonly #timer: NodeJS.Timeout;
@@ -301,17 +316,17 @@ export class FolderWatch {
     this.#timer = setInterval(() => this.#look(), recordLimits.heartbeatMs).unref();
   }
 
-  /** Looks after the folder of the results too. */
+  /** Starts watching the payload folder too. */
   add(payload: string): void {
     this.#payload = payload;
   }
 
-  /** Aborted once, with the error to throw. */
+  /** Aborts when the folder is lost. Its reason is the error to throw. */
   get lost(): AbortSignal {
     return this.#controller.signal;
   }
 
-  /** Looks soon, once for all who ask. */
+  /** Schedules a check. Requests that arrive in the meantime share it. */
   lookSoon(): void {
     this.#soon ??= setTimeout(() => {
       this.#soon = undefined;
@@ -319,13 +334,13 @@ export class FolderWatch {
     }, recordLimits.lookMs).unref();
   }
 
-  /** Looks at once. */
+  /** Checks the folder immediately. */
   async lookNow(): Promise<void> {
     this.#look();
     await this.#looking;
   }
 
-  /** Looks a last time. */
+  /** Stops watching after a final check. */
   async end(): Promise<void> {
     clearInterval(this.#timer);
     clearTimeout(this.#soon);
@@ -342,7 +357,7 @@ export class FolderWatch {
         }
       } catch (error) {
         if (error instanceof RunFolderLostError) this.#controller.abort(error);
-        // A full disk or a server that is away for a moment ends no run.
+        // Other errors, such as a full disk or a brief server outage, must not end the run.
       }
     });
   }

@@ -1,5 +1,5 @@
-// The place of a run: where its files are, and the making of that place. Names are ACME's; the records lie
-// in a hidden folder beside the results, because people look for results.
+// Defines the paths of a run's files, and creates its folder. The names follow ACME. Internal records are
+// in a hidden folder, so that users see only the results.
 
 import { createHash } from "node:crypto";
 import { access, constants, mkdir } from "node:fs/promises";
@@ -18,50 +18,53 @@ export interface RunPaths {
   readonly name: string;
   readonly folder: string;
   readonly container: string;
-  /** Folder of the files of the calls. */
+  /** The folder of the per-call result files. */
   readonly payload: string;
-  /** The same as seen from the container. */
+  /** The payload folder's path relative to the container. */
   readonly payloadName: string;
-  /** `.acme`, or a folder in it for the second function whose results share a folder. */
+  /** `.acme`, or a subfolder of it for each additional function that shares the run folder. */
   readonly records: string;
   readonly run: string;
   readonly inputs: string;
   /** The numbers of the calls and which are pending, once the plan has been revised. */
   readonly calls: string;
-  /** The files that results were made from. */
+  /** The record of the input files' versions. */
   readonly files: string;
-  /** What workers record of the files of their calls, and the stored texts of the user's modules. */
+  /** The folder of the workers' file observations. `sources` holds the stored copies of the user's modules. */
   readonly observed: string;
   readonly sources: string;
   /** The pickles of a function from Python, and of its arguments. */
   readonly objects: string;
   /**
-   * Where workers write results: under the first plan that is `payload`, under later ones a folder in it.
-   * Packs are always in `payload`, since each record names its revision.
+   * Where workers write results: `payload` in revision 0, and a staging folder inside it in later
+   * revisions. Packs are always in `payload`, since each record names its revision.
    */
   readonly written: string;
-  /** What the calls were given, where the inputs could be read only once. */
+  /** The recorded arguments of the calls, if the inputs can be read only once. */
   readonly taken: string;
-  /** The same in short, where the inputs are large. */
+  /** A shortened record of the arguments, if the inputs are large. */
   readonly inputColumns: string;
   readonly attributes: string;
   readonly journal: string;
   readonly errors: string;
-  /** What calls write; shared by all functions, whose names the files have. */
+  /** The folder of the calls' logs. All functions share it, and each file name includes the function's name. */
   readonly logs: string;
-  /** Meant for people, so they are not hidden. */
+  /** These three files are meant for users, so they are not hidden. */
   readonly provenance: string;
   readonly failures: string;
   readonly report: string;
 }
 
-/** What decides where the files of a run are, besides its folder. */
+/** The properties of a run, besides its folder, that determine its paths. */
 export interface PlaceInFolder {
   readonly name: string;
   readonly kind?: FileOutputKind | undefined;
-  /** Another function was in the folder first. */
+  /** True if another function used the folder first. */
   readonly isGuest?: boolean;
-  /** Of the accepted plan. Each revision has files of its own, so `run.json` switches all. */
+  /**
+   * The accepted revision. Each revision has its own record files, so replacing `run.json` switches them
+   * all at once.
+   */
   readonly revision?: number | undefined;
 }
 
@@ -88,7 +91,8 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
-    // Python writes them before it is known whether the run is a guest.
+    // Always in the main records folder, because Python writes these before it is known whether the run is
+    // a guest.
     objects: join(main, `.objects-${name}`),
     written:
       revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),
@@ -104,37 +108,37 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
   };
 }
 
-/** Where the workers of a revision write results, before they are moved to their names. */
+/** The folder where workers write a revision's results before they are moved to their final names. */
 export const stagingFolder = (
   paths: Pick<RunPaths, "payload" | "name">,
   revision: number,
 ): string => join(paths.payload, `.${paths.name}.next-${revision}`);
 
-/** The revision whose staging folder has this name, if it is one. */
+/** Returns the revision in a staging folder's name, or undefined for any other name. */
 export function stagedRevisionIn(file: string, name: string): number | undefined {
   const prefix = `.${name}.next-`;
   const digits = file.startsWith(prefix) ? file.slice(prefix.length) : "";
   return /^(?:0|[1-9]\d*)$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** The folder of the records of the function that was first here. */
+/** The records folder of the first function that used this run folder. */
 export const mainRecords = (runFolder: string): string => join(runFolder, ".acme");
 
-/** Folders in that of the records that belong to no function. */
+/** Reserved subfolders of `.acme`, which are not a function's records. */
 const taken = ["errors", "logs"];
 
-/** Of a function of such a name. */
+/** Returns the name of a guest function's records folder, avoiding the reserved names. */
 const guestFolder = (name: string): string => (taken.includes(name) ? `${name}~` : name);
 
-/** The function whose records are in a folder of that name; undefined: none. */
+/** Returns the function that a subfolder of `.acme` belongs to, if any. */
 export const guestIn = (folder: string): string | undefined =>
   taken.includes(folder) || folder.startsWith(".") ? undefined : folder.replace("~", "");
 
-/** The function of the first so many hexadecimal digits of its hash. */
+/** Returns the path of a stored function, which is named after the first 16 digits of its hash. */
 export const codePath = ({ records }: RunPaths, hash: string): string =>
   join(records, `code-${hash.slice(0, 16)}.msgpack`);
 
-/** Looks at files, a limited number at a time. */
+/** Runs `look` for each file, with limited concurrency. */
 export async function forEachFile<T>(
   files: Iterable<T>,
   look: (file: T) => Promise<void>,
@@ -147,33 +151,34 @@ export async function forEachFile<T>(
 }
 
 /**
- * A function's name as it may stand in file names; `anonymous` for one without. Names that differ stay
- * different: where characters were replaced or left out, the end is made of all of them.
+ * Converts a function's name for use in file names, or returns `anonymous`. If characters are replaced or
+ * cut off, a hash of the full name is appended to keep different names distinct.
  */
 export function fileNameOf(fn: { readonly name: string }): string {
   const name = plainFileNameOf(fn);
-  // Names with spaces are ordinary, as those that `bind` gives.
+  // Spaces need no hash, because they are common, as in the names that `bind` creates.
   const isItself = name === fn.name.replaceAll(" ", "_") || fn.name === "";
   return isItself ? name : markedFileNameOf(fn);
 }
 
-/** The same without a mark, as earlier versions had it: `größe` and `grüße` are one. */
+/** The file name without a hash, as older releases used it. `größe` and `grüße` get the same name. */
 export function plainFileNameOf(fn: { readonly name: string }): string {
   const name = fn.name.replaceAll(/[^A-Za-z0-9_.-]/g, "_").slice(0, storageLimits.nameChars);
   // A leading dot would hide the files, a leading dash looks like an option.
   return name.replace(/^[.-]/, "_") || "anonymous";
 }
 
-/** The same with a mark that no other name has. */
+/** The file name with a hash of the function's full name appended. */
 export function markedFileNameOf(fn: { readonly name: string }): string {
   const mark = createHash("sha256").update(fn.name).digest("hex").slice(0, storageLimits.markChars);
   return `${plainFileNameOf(fn).slice(0, storageLimits.nameChars - mark.length - 1)}-${mark}`;
 }
 
 /**
- * What a crash left in a folder where nobody else writes now.
+ * Removes the temporary files that a crash has left. No other process may be writing them.
  *
- * @param of - only what would have become one of these files: others may use the folder too
+ * @param of - if given, only the temporary files for these paths are removed, since the folder may be
+ *   shared
  */
 export async function removeTemporaries(folder: string, of?: readonly string[]): Promise<void> {
   const ours = of?.map((path) => `.${basename(path)}.`);
@@ -186,34 +191,34 @@ export async function removeTemporaries(folder: string, of?: readonly string[]):
 }
 
 /**
- * Makes the folder of a run, unless it is there; that of its results is made with its records.
+ * Creates the run folder if it does not exist. The payload folder is created later, with the records.
  *
- * @param outputDir - relative to the working folder of this process; undefined: `./ACME_<stamp>`
- * @throws OutputFolderError if it cannot be made, or written to
+ * @param outputDir - relative to this process's working directory; defaults to `./ACME_<stamp>`
+ * @throws OutputFolderError if the folder cannot be created or written to
  */
 export const makeRunFolder = (outputDir: string | undefined): Promise<string> =>
   outputDir === undefined ? makeStamped() : makeGiven(outputDir);
 
-/** Removes an empty payload folder, and a run folder that was made for it. */
+/** Removes the payload folder and an automatically named run folder, if they are empty. */
 export async function discardRunFolder(
   { folder, payload, container }: RunPaths,
   { withContainer }: { readonly withContainer: boolean },
 ): Promise<void> {
   if (withContainer) await cleanUp(container);
-  // Others may have put files there meanwhile; then it stays.
+  // Keep the folder if another process has put files there in the meantime.
   if (payload !== folder) await cleanUpIfEmpty(payload);
   await removeIfEmpty(folder);
 }
 
-/** Removes a run folder that was made for a run and holds nothing. */
+/** Removes an automatically named run folder if it is empty. */
 export async function removeIfEmpty(folder: string): Promise<void> {
   if (isRunFolderName(basename(folder))) await cleanUpIfEmpty(folder);
 }
 
-/** Whether we made up this name: what others call `ACME_…` is theirs. */
+/** Whether acme generated this folder name. Other folders that start with `ACME_` belong to the user. */
 export const isRunFolderName = (name: string): boolean => /^ACME_\d{8}-\d{6}-\d{6}$/.test(name);
 
-/** Absolute; `~` is the home folder, as shells have it. */
+/** Resolves a path, expanding `~` as a shell does. */
 export const givenFolder = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, homeFolder()));
 

@@ -1,5 +1,5 @@
-// A run folder is data that somebody else may have written. This file recognizes the names and links
-// in it that would lead a write or a deletion outside of it. It reads no records.
+// Detects names and symbolic links in a run folder that would redirect a write or deletion outside it. A
+// run folder is untrusted, because another user may have written it.
 
 import { join } from "node:path";
 import { entriesIn, entryAt, statCached } from "@acme/runtime/files";
@@ -21,8 +21,8 @@ function linksIn(folder: string, prefix = ""): string[] {
 }
 
 /**
- * A symbolic link through which working on the run would write or delete. Results and the container may
- * be links: they are only ever replaced or removed, which does not touch what they point to.
+ * Returns a symbolic link through which acme would write or delete, if any. Results and the container may
+ * be links, because they are only replaced or removed, which does not affect the link's target.
  */
 function linkInRun(paths: RunPaths): string | undefined {
   const { folder, records, payload, failures, logs, name } = paths;
@@ -37,7 +37,11 @@ function linkInRun(paths: RunPaths): string | undefined {
   return places.find(isLink) ?? [...inRecords, ...log, ...staging][0];
 }
 
-/** To be called before anything in a run folder is changed. @throws RunFolderLinkError */
+/**
+ * Checks for unsafe links. Call this before changing anything in a run folder.
+ *
+ * @throws RunFolderLinkError
+ */
 export function refuseLinks(paths: RunPaths): void {
   const link = linkInRun(paths);
   if (link !== undefined) throw new RunFolderLinkError(link);

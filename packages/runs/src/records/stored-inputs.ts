@@ -1,5 +1,4 @@
-// The inputs of a run as its folder keeps them: whole for a resume, and as columns for those who only look.
-// Comparing them with those of a later map is not done here.
+// Stores and reads the inputs of a run: in full for resuming it, and as columns for displaying them.
 
 import type { Wording } from "@acme/runtime/text";
 import {
@@ -25,9 +24,9 @@ import type { Move } from "./project-move.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
-/** Inputs as one value. */
+/** The stored form of the inputs. */
 interface InputsDocument extends Omit<CallInputs, "columns"> {
-  /** One list per argument that is spread. */
+  /** One list for each argument that varies between calls. */
   readonly columns: readonly (readonly unknown[])[];
 }
 
@@ -35,12 +34,12 @@ interface StoredInputs extends CallInputs {
   readonly columns: readonly { readonly values: readonly unknown[] }[];
 }
 
-/** Inputs encoded, so that they can be told from others. */
+/** Serialized inputs, with the hash by which they are compared. */
 export interface EncodedInputs extends Pick<EncodedValue, "frames"> {
   readonly facts: RunFile["inputs"];
 }
 
-/** @throws FunctionShipError for arguments that cannot leave the process */
+/** @throws FunctionShipError if an argument cannot be serialized */
 export async function encodeInputs(
   inputs: CallInputs & { readonly snapshot?: Snapshot | undefined },
 ): Promise<EncodedInputs> {
@@ -55,7 +54,7 @@ export async function encodeInputs(
   return { frames, facts: { sha256: hashFrames(frames), bytes, stored } };
 }
 
-/** A future stands for a value that goes with its cluster: its key is what can be compared. */
+/** Returns a future's key. Only the key is stored and compared, because the value exists only on its cluster. */
 export function refOf(value: object): string | undefined {
   return "key" in value && "release" in value && typeof value.key === "string"
     ? value.key
@@ -63,17 +62,17 @@ export function refOf(value: object): string | undefined {
 }
 
 export interface InputsReading {
-  /** Functions among them are not made. */
+  /** If true, functions among the inputs are not loaded. */
   readonly skipsCode?: boolean;
-  /** Classes and functions among them come from their files as they are now, also from edited ones. */
+  /** If true, classes and functions among the inputs are loaded from their current files, even if edited. */
   readonly reload?: boolean;
-  /** For the paths among them. */
+  /** Translates paths among the inputs if the project has moved. */
   readonly move?: Move | undefined;
-  /** URL of a module that sees the packages of ours which such functions need. */
+  /** The URL of a module from which the acme packages that those functions need can be resolved. */
   readonly from?: string;
 }
 
-/** @throws NoRunError if they were too large to be kept, or are damaged */
+/** @throws NoRunError if the inputs were not stored or are damaged */
 export async function readInputs(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   { skipsCode, reload, move, from = import.meta.url }: InputsReading = {},
@@ -101,7 +100,7 @@ export async function readInputs(
   return { ...rest, columns: columns.map((values) => ({ values })) };
 }
 
-/** Undefined unless the inputs could be read only once, and calls have been made. */
+/** Reads the recorded arguments of lazy inputs. Returns undefined if there are none. */
 export async function readTaken({ taken }: RunPaths): Promise<TakenEntries | undefined> {
   try {
     return (await decodeValue(readFrames(taken), { onlyData: true })) as TakenEntries;
@@ -110,17 +109,17 @@ export async function readTaken({ taken }: RunPaths): Promise<TakenEntries | und
   }
 }
 
-/** Too large to be read for a look at them, or not stored at all. */
+/** Whether the inputs are not stored, or are too large to load just for display. */
 const areLarge = ({ inputs }: RunFile): boolean =>
   !inputs.stored || inputs.bytes > storageLimits.inputsBytes;
 
 interface ColumnsRecord {
-  /** Of the inputs that they show: an update may have been cut short. */
+  /** The hash of the inputs that the columns describe, which may be stale after an interrupted update. */
   readonly sha256: string;
   readonly columns: readonly ArgumentColumn[];
 }
 
-/** Records what the container shows of large inputs, so that it is known without them. */
+/** Stores the display columns of large inputs, so that readers need not load the inputs themselves. */
 export async function recordColumns(
   { run, paths }: StoredRun,
   columns: readonly ArgumentColumn[],
@@ -130,11 +129,7 @@ export async function recordColumns(
   await writeFrames(paths.inputColumns, (await encodeValue(record)).frames, { replace: true });
 }
 
-/**
- * What the calls of a run were given, for those who only look.
- *
- * @returns undefined if that was not kept
- */
+/** Returns the calls' arguments as columns for display, or undefined if they were not stored. */
 export async function givenArguments(
   storedRun: StoredRun,
   count: number,

@@ -1,5 +1,5 @@
-// `.acme/.sources/`: the user's modules as they were when a plan was accepted, each under its SHA-256.
-// Calls run these texts, whatever has become of the files since. Which files are modules is not known here.
+// Stores copies of the user's modules in `.acme/.sources/`, named by their SHA-256, when a plan is
+// accepted. Calls run these copies, even if the original files change later.
 
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -27,7 +27,7 @@ export function readSource(path: string): Source | undefined {
   }
 }
 
-/** Stores those that are not there yet. */
+/** Stores the modules that are not stored yet. */
 export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
   const there = new Set(await namesIn(paths.sources));
   const missing = sources.filter(({ sha256 }) => !there.has(sha256));
@@ -37,7 +37,7 @@ export async function storeSources(paths: RunPaths, sources: readonly Source[]):
   });
 }
 
-/** Removes those of earlier plans. */
+/** Removes all stored modules except the given ones. */
 export async function keepSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
   const kept = new Set(sources.map(({ sha256 }) => sha256));
   for (const name of await namesIn(paths.sources)) {
@@ -45,7 +45,7 @@ export async function keepSources(paths: RunPaths, sources: readonly Source[]): 
   }
 }
 
-/** @throws NoRunError if it is missing or damaged */
+/** @throws NoRunError if the stored copy is missing or damaged */
 export function storedSource(paths: RunPaths, path: string, sha256: string): Source {
   const file = join(paths.sources, sha256);
   const source = readSource(file);

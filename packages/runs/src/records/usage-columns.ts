@@ -1,24 +1,23 @@
-// The time, CPU time and peak memory of the calls of a run, as the journal and the container have them.
-// Reads and writes no files.
+// The duration, CPU time and peak memory of a run's calls, as recorded in the journal and the container.
 import { storageLimits } from "../limits.js";
 
-/** What a call has used; a figure is missing where it could not be measured. */
+/** The resource usage of a call. A figure is missing if it could not be measured. */
 export interface CallUsage {
   readonly cpuMs?: number | undefined;
   readonly peakBytes?: number | undefined;
-  /** Of a JavaScript function: the CPU time of its thread, and the peak of the whole worker so far. */
+  /** Set for a JavaScript function, whose figures are its thread's CPU time and the whole worker's peak memory. */
   readonly inThread?: true | undefined;
-  /** Of a Python function: digests of the states of generators that it drew from without seeding them. */
+  /** For a Python function, digests of the states of the random generators that it used without seeding them. */
   readonly randomStates?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface MeasuredCall extends CallUsage {
   readonly ms?: number | undefined;
-  /** The batch job that made it. */
+  /** The batch job that ran the call. */
   readonly job?: string | undefined;
 }
 
-/** Lists of numbers, since there may be a million calls. By the numbers of the calls; NaN or a hole: unknown. */
+/** Usage by call number, in plain arrays because there may be a million calls. NaN or a hole means unknown. */
 export class UsageColumns {
   readonly ms: number[] = [];
   readonly cpuMs: number[] = [];
@@ -26,7 +25,7 @@ export class UsageColumns {
   inThread = false;
 
   set(id: number, { ms, cpuMs, peakBytes, inThread }: MeasuredCall = {}): void {
-    // An endless stream of calls is judged by its beginning.
+    // For an endless stream, record only the first calls.
     if (id > storageLimits.callsOnDisk) return;
     this.ms[id] = ms ?? Number.NaN;
     this.cpuMs[id] = cpuMs ?? Number.NaN;

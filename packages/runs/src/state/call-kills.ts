@@ -1,8 +1,8 @@
-// Whether calls of a run were ever killed for memory or time. Killed calls leave no measurements, so the
-// figures of the others understate what the run needs. Reads and writes no files.
+// Tracks whether any calls were killed for exceeding memory or time limits. Killed calls leave no
+// measurements, so the other calls' figures understate what the run needs.
 import type { LargerEntry } from "../records/journal.js";
 
-// By the words of errors, since that is all that journals of every release have.
+// Match error messages, because they are the only evidence that the journals of all releases contain.
 const forMemory = [
   /^(?:CallKilledError|ExecutorDiedError|KilledWorker|PythonCrashError): .*memory/s,
   /^CommandFailedError: .*(?:killed by SIGKILL|exit code 137,)/s,
@@ -18,7 +18,7 @@ export class CallKills {
   /** The calls that were killed for memory and have not succeeded since. */
   readonly lackMemory = new Set<number>();
 
-  /** @param error - its name and message */
+  /** @param error - the error's name and message */
   failed(id: number, error: string): void {
     const isTime = forTime.test(error);
     const isMemory = !isTime && forMemory.some((words) => words.test(error));

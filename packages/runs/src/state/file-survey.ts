@@ -1,5 +1,5 @@
-// The files that a run depends on as they are now. Equal stamps mean unchanged; otherwise the hash decides,
-// which is computed only where it has to be. Which call depends on which file is not known here.
+// Determines the current versions of the files that a run depends on. A file with an unchanged stamp is
+// unchanged. Otherwise its hash decides, which is computed only when needed.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -12,14 +12,14 @@ import {
 import { stampOf } from "../files/file-stamp.js";
 import { rerunLimits } from "../limits.js";
 
-/** Reads files that are too large for this machine; undefined for one that cannot be read. */
+/** Hashes files that are too large for this machine. An entry is undefined if its file cannot be read. */
 export type HashFiles = (paths: readonly string[]) => Promise<readonly (FileStamp | undefined)[]>;
 
 export class FileSurvey {
-  /** Undefined for a file that has vanished. */
+  /** The current version of each file. Undefined for a deleted file. */
   readonly present = new Map<string, FileVersion | undefined>();
   readonly #table: FileTable;
-  /** Those that the user has named or declared. Large ones among the others are compared by their stamps. */
+  /** Files that the user has named or declared. Other files are not hashed if they are large. */
   readonly #named = new Set<string>();
   #hashRoom: number = rerunLimits.hashedHereBytes;
 
@@ -27,7 +27,7 @@ export class FileSurvey {
     this.#table = table;
   }
 
-  /** Looks at a path that the user has given, once. @returns whether it is a file, or was one */
+  /** Records the state of a path that the user has given. Returns whether it is, or used to be, a file. */
   lookAtNamed(path: string, stamp?: FileStamp): boolean {
     const now = this.present.get(path) ?? stamp ?? stampOf(path);
     if (now === undefined && this.#table.latest(path) === undefined) return false;
@@ -36,14 +36,14 @@ export class FileSurvey {
     return true;
   }
 
-  /** Looks at a file that a call has opened, or that lies in a folder, once. */
+  /** Records the state of a file that a call has opened or that is in a watched folder. */
   lookAt(path: string): void {
     if (this.present.has(path)) return;
     const now = stampOf(path);
     this.present.set(path, now && this.#table.withHash(path, now));
   }
 
-  /** The hash of a file that has to have one, such as a script; undefined if it cannot be read. */
+  /** Hashes a file, such as a script, immediately. Returns undefined if it is unreadable or too large. */
   hashOf(path: string): string | undefined {
     if (this.lookAtNamed(path)) this.#hashHere(path);
     return this.present.get(path)?.sha256;
@@ -58,7 +58,8 @@ export class FileSurvey {
   }
 
   /**
-   * Adds the hashes that this machine can afford; without one, `touch` counts as a change.
+   * Hashes the remaining files within this machine's budget. Without a hash, `touch` would count as a
+   * change.
    *
    * @returns the files that are left for {@link hashOnWorkers}
    */
@@ -77,11 +78,11 @@ export class FileSurvey {
     });
   }
 
-  /** @returns the named ones that are too large for that */
+  /** Hashes files locally. Returns the named files that are too large for that. */
   async #hashSmall(paths: readonly string[]): Promise<string[]> {
     const large: string[] = [];
     for (const [at, path] of paths.entries()) {
-      // Reading blocks, and Ctrl-C has to get through.
+      // Reading is synchronous, so yield regularly to let Ctrl-C through.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
       if (!this.#hashHere(path) && this.#named.has(path)) large.push(path);
     }
@@ -97,7 +98,7 @@ export class FileSurvey {
     }
   }
 
-  /** @returns false if the file is too large for that */
+  /** Hashes one file locally. Returns false if it is too large. */
   #hashHere(path: string): boolean {
     const now = this.present.get(path);
     if (now === undefined || now.sha256 !== undefined) return true;
@@ -107,7 +108,7 @@ export class FileSurvey {
       const sha256 = hash("sha256", readFileSync(path));
       if (isUntouched(now, stampOf(path))) this.#learn(path, sha256);
     } catch {
-      // A program may be executable and not readable: its stamp is all there is.
+      // A program may be executable but not readable. It is then compared by its stamp alone.
     }
     return true;
   }

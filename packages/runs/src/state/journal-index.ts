@@ -1,5 +1,5 @@
-// What the journal of a run says of each call. It keeps the lines themselves, or for a reader of a million
-// calls only where they are. Which results count is not decided here.
+// Indexes a run's journal by call number. It keeps either the parsed entries or, to save memory with
+// millions of calls, only their file offsets.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -18,22 +18,22 @@ const newline = 0x0a;
 /** Enough for most lines; doubled until a line fits. */
 const lineBytes = 512;
 
-/** The last lines about one call. */
+/** The latest journal entries for one call. */
 export interface CallEntries {
   readonly done: DoneEntry | undefined;
-  /** Only if it came after `done`. */
+  /** The latest failure, unless the call has succeeded since. */
   readonly failed: FailedEntry | undefined;
-  /** An earlier version has declared its file outdated. */
+  /** True if an older release has marked the call's file as outdated. */
   readonly isVoid: boolean;
 }
 
-/** The last line of some kind about each call. */
+/** Stores the latest entry of one kind for each call. */
 class LastLines<Entry> {
   readonly #entries: Map<number, Entry> | undefined;
-  /** One more than where the line begins; 0: there is none. */
+  /** Each line's file offset plus one. 0 means that the call has no such line. */
   readonly #starts: Float64Array | undefined;
 
-  /** @param numbers - of calls; undefined: the entries are kept */
+  /** @param numbers - the upper bound on call numbers, to keep only offsets; undefined to keep the entries */
   constructor(numbers: number | undefined) {
     this.#entries = numbers === undefined ? new Map() : undefined;
     this.#starts = numbers === undefined ? undefined : new Float64Array(numbers);
@@ -56,16 +56,16 @@ class LastLines<Entry> {
 }
 
 export class JournalIndex {
-  /** One more than the highest number that has a line. */
+  /** One more than the highest call number in the journal. */
   end = 0;
-  /** How often the run was begun. */
+  /** The number of sessions that have been started. */
   sessions = 0;
-  /** It was begun, and nobody has written that it ended. */
+  /** True if the last session has no `ended` line. */
   isOpen = false;
-  /** When a call last ended, and when a session that had made calls did. */
+  /** When the last call ended. `lastEndMs` is when the last session ended, other than by detaching. */
   lastCallMs = 0;
   lastEndMs = 0;
-  /** What last happened to calls that are not done, and in which session; only if entries are kept. */
+  /** The latest failure or kill of each unfinished call, with its session. Filled only if entries are kept. */
   readonly setbacks = new Map<number, (FailedEntry | LargerEntry) & { readonly session: number }>();
   readonly kills = new CallKills();
   readonly #path: string;
@@ -84,9 +84,9 @@ export class JournalIndex {
   }
 
   /**
-   * An absent journal is empty, and lines that are no entry are left out.
+   * Reads a journal, skipping invalid lines. A missing journal counts as empty.
    *
-   * @param numbers - calls have numbers below this
+   * @param numbers - the exclusive upper bound on call numbers
    */
   static async read(path: string, numbers: number, keepsEntries: boolean): Promise<JournalIndex> {
     const index = new JournalIndex(path, numbers, keepsEntries);
@@ -160,7 +160,7 @@ export class JournalIndex {
   }
 }
 
-/** Whole lines from a position on, at least one; none if the file ends before a line does. */
+/** Reads one or more complete lines from an offset. Returns an empty buffer if no complete line is left. */
 function readLines(fd: number, start: number, bytes: number): Buffer {
   const buffer = Buffer.allocUnsafe(bytes);
   const read = buffer.subarray(0, readSync(fd, buffer, 0, bytes, start));

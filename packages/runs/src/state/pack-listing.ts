@@ -1,5 +1,4 @@
-// The records in the packs of a run, by the numbers of their calls: for packs what `ResultListing` is for
-// files. It does not know which results count under a plan.
+// Indexes the records in a run's packs by call number, as `ResultListing` does for result files.
 
 import { join } from "node:path";
 import { statNow } from "@acme/runtime/files";
@@ -11,7 +10,7 @@ import type { DoneEntry } from "../records/journal.js";
 import type { StoredRun } from "../records/run-file.js";
 
 export class PackListing {
-  /** One more than the highest number that has a record. */
+  /** One more than the highest call number that has a record. */
   end = 0;
   readonly #folder: string;
   readonly #byCall = new Map<number, PackRecord[]>();
@@ -21,7 +20,7 @@ export class PackListing {
     this.#folder = folder;
   }
 
-  /** @param numbers - calls have numbers below this */
+  /** @param numbers - the exclusive upper bound on call numbers */
   static async read(
     { run, paths }: StoredRun,
     packs: readonly string[],
@@ -39,7 +38,7 @@ export class PackListing {
     return listing;
   }
 
-  /** The newest first. */
+  /** Returns a call's records, the newest first. */
   recordsOf(id: number): readonly PackRecord[] {
     const records = this.#byCall.get(id) ?? [];
     return records.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
@@ -49,20 +48,24 @@ export class PackListing {
     return this.#modifiedMs.get(pack) ?? 0;
   }
 
-  /** The result in a record; undefined if its notes are not ours. @throws errors of the file system */
+  /**
+   * Describes the result in a record. Returns undefined if its notes contain invalid file names.
+   *
+   * @throws errors of the file system
+   */
   resultIn(record: PackRecord): WrittenResult | undefined {
     const { apartBytes, ...written } = JSON.parse(notesOf(this.#folder, record)) as ResultNotes;
-    // Somebody else may have written the pack, and these names get into the journal.
+    // The pack is untrusted, and these names are copied into the journal.
     if (![written.file, ...(written.apart ?? [])].every(isFileName)) return undefined;
     const { pack, at } = record;
     return { ...written, packed: { pack, at, ...(apartBytes && { apartBytes }) } };
   }
 
-  /** Where the result is that a line of the journal describes, if that is in this record. */
+  /** Returns the result's location if this record matches the journal entry, or else undefined. */
   placeOf(entry: DoneEntry, record: PackRecord): WrittenResult["packed"] {
     const { pack, at, revision } = record;
     if (revision !== entry.revision) return undefined;
-    // The header has the size and checksum of all files of a result together.
+    // The header's size and checksum cover all files of a result, so read the notes if there are several.
     const found = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
     return found?.bytes === entry.bytes && found.crc32 === entry.crc32 ? found.packed : undefined;
   }

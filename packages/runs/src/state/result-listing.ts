@@ -1,5 +1,5 @@
-// The names in a folder of results, in one byte per call. Calls appear under their numbers.
-// Opens no result, and does not know which of them count.
+// Indexes the file names in a result folder by call number, in one byte per call and without opening the
+// files.
 
 import { isTemporaryName } from "@acme/hdf5";
 import { namesIn } from "@acme/runtime/files";
@@ -7,24 +7,24 @@ import { payloadFile } from "../files/result-files.js";
 import { isPackOf } from "../packs/pack-format.js";
 import { stagedRevisionIn } from "../records/run-paths.js";
 
-/** Of two forms of one result, by two attempts, the first in this list counts. */
+/** The result formats. If two attempts of a call left different formats, the earlier one in this list wins. */
 export const resultForms = ["h5", "msgpack", "pickle"] as const;
 
 export class ResultListing {
   readonly folder: string;
-  /** One more than the highest number that has a file. */
+  /** One more than the highest call number that has a file. */
   end = 0;
   /** Files that are being written, or whose process has died. */
   readonly temporaries: string[] = [];
   readonly packs: string[] = [];
-  /** What belongs to no call. */
+  /** Files that belong to no call. */
   readonly others: string[] = [];
-  /** The revisions whose staging folders are in this one. */
+  /** The revisions that have a staging folder inside this folder. */
   readonly stagedRevisions: number[] = [];
   readonly #name: string;
-  /** A bit for each form. */
+  /** For each call, one bit per format in `resultForms`. */
   readonly #forms: Uint8Array;
-  /** Outputs that HDF5 cannot hold, with the numbers of their calls. */
+  /** Maps the additional files, for outputs that HDF5 cannot hold, to their call numbers. */
   readonly #parts = new Map<string, number>();
 
   private constructor(folder: string, name: string, numbers: number) {
@@ -34,10 +34,10 @@ export class ResultListing {
   }
 
   /**
-   * A folder that is not there is empty.
+   * Lists a folder. A missing folder counts as empty.
    *
-   * @param name - of the function in file names
-   * @param numbers - calls have numbers below this
+   * @param name - the function's name as used in file names
+   * @param numbers - the exclusive upper bound on call numbers
    */
   static async read(folder: string, name: string, numbers: number): Promise<ResultListing> {
     const listing = new ResultListing(folder, name, numbers);
@@ -64,7 +64,7 @@ export class ResultListing {
     }
   }
 
-  /** @param expected - the one that the journal names, if it is there */
+  /** Returns the name of a call's result file, preferring `expected`, the name in the journal. */
   fileOf(id: number, expected?: string): string | undefined {
     const forms = this.#forms[id] ?? 0;
     if (forms === 0) return undefined;
@@ -73,12 +73,12 @@ export class ResultListing {
     return files.find((file) => file === expected) ?? files[0];
   }
 
-  /** The further files of a call. */
+  /** Returns a call's additional files. */
   partsOf(id: number): string[] {
     return [...this.#parts].flatMap(([file, owner]) => (owner === id ? file : []));
   }
 
-  /** The further files of calls that have no result: their processes died in between. */
+  /** Returns orphaned additional files, whose process died before it wrote the main file. */
   partsWithout(hasResult: (id: number) => boolean): string[] {
     return [...this.#parts].flatMap(([file, id]) => (hasResult(id) ? [] : file));
   }

@@ -1,6 +1,6 @@
-// What a run folder holds: the one reader behind resume, update, results, table, verify, tidy and detached
-// runs. It finds the newest complete result of each call, wherever that is, and says whether it counts under
-// the last accepted plan. It sees the run as it was when it was loaded, and changes nothing.
+// A read-only snapshot of a run folder, used by resume, update, results, table, verify, tidy and detached
+// runs. It finds each call's newest complete result, wherever that is stored, and reports whether it is
+// valid under the accepted plan.
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -30,42 +30,45 @@ import { ResultListing } from "./result-listing.js";
 /** A complete result. */
 export interface StoredResult extends ResultFacts {
   readonly written: WrittenResult;
-  /** `staging`: it has yet to be moved to its name. `container`: its own file is gone or damaged. */
+  /**
+   * `staging` if the file has yet to be moved to its final name, or `container` if the file is missing or
+   * damaged.
+   */
   readonly place: "payload" | "staging" | "container";
-  /** Where its files are. */
+  /** The folder that contains the result's files. */
   readonly folder: string;
-  /** Undefined if the journal does not know this result. */
+  /** Undefined if the journal has no entry for this result. */
   readonly entry: DoneEntry | undefined;
 }
 
-/** What is wrong with the file that has the name of a call. */
+/** Describes a damaged result file. */
 export interface BrokenFile {
   readonly path: string;
   readonly problem: "size" | "checksum" | "structure";
-  /** As it was written, if the journal says. */
+  /** The original size, if the journal records it. */
   readonly bytes: number | undefined;
-  /** The name of the file, if it is a record and `path` that of a pack, which holds other results too. */
+  /** For a packed result, its logical file name. `path` is then the pack, which holds other results too. */
   readonly packed?: string;
 }
 
 export interface CallState {
   readonly id: number;
-  /** Among the inputs; undefined for a call that has been removed from them. */
+  /** The call's position. Undefined if it has been removed from the inputs. */
   readonly at: number | undefined;
-  /** Its newest result, whether or not that counts. */
+  /** The call's newest result, whether or not it is valid. */
   readonly newest: StoredResult | undefined;
-  /** The same if it counts: the call is done. */
+  /** The newest result if it is valid, which means that the call is done. */
   readonly result: StoredResult | undefined;
-  /** Its last failure, unless it is done. */
+  /** The call's last failure, unless it is done. */
   readonly failure: FailedEntry | undefined;
-  /** What the journal says it had returned, even if that is gone. */
+  /** The call's last `done` entry in the journal, even if that result is gone. */
   readonly entry: DoneEntry | undefined;
   readonly broken: BrokenFile | undefined;
 }
 
-/** How closely files are looked at. Each must have the size that the journal says. */
+/** How thoroughly result files are checked. Their size is always compared with the journal. */
 export interface FileChecks {
-  /** Files modified later are read for their checksums, and all of a run without fsync; default: none. */
+  /** If set, checksums are verified for files modified after this time, and for all files of a run without fsync. */
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
   readonly trustsUnsynced?: boolean;
@@ -79,9 +82,9 @@ export class RunState {
   readonly payload: ResultListing;
   /** Empty unless the run is packed. */
   readonly packs: PackListing;
-  /** By revision, the newest first. */
+  /** The staging folders, with the newest revision first. */
   readonly staging: readonly (readonly [revision: number, listing: ResultListing])[];
-  /** Of the calls; for inputs that come as they are read, as far as results and failures tell. */
+  /** The number of calls. For lazy inputs, it is inferred from the results and failures so far. */
   readonly count: number;
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   #held: Promise<HeldResults | undefined> | undefined;
@@ -105,9 +108,10 @@ export class RunState {
   }
 
   /**
-   * The files come first: a result has its name before it has a line.
+   * Loads the state. Files are listed before the journal is read, because a result is published before its
+   * entry.
    *
-   * @param options - `streams`: calls are asked for a few at a time, and little is kept of each
+   * @param options - set `streams` to save memory when calls are requested a few at a time
    */
   static async load(
     storedRun: StoredRun,
@@ -127,13 +131,13 @@ export class RunState {
     return new RunState(storedRun, { journal, payload, packs, staging });
   }
 
-  /** What the container has, which is looked into only when that matters. */
+  /** Returns a reader for the results in the container, which is opened on first use. */
   held(): Promise<HeldResults | undefined> {
     this.#held ??= HeldResults.open(this.storedRun);
     return this.#held;
   }
 
-  /** A file that was modified later than this has been changed by somebody else. */
+  /** When acme last wrote the container or journal. A result file modified later was changed by something else. */
   get lastWriteMs(): number {
     const { container, journal } = this.storedRun.paths;
     const times = [container, journal].map(statNow);
@@ -150,20 +154,20 @@ export class RunState {
     });
   }
 
-  /** The calls at some positions of the inputs. */
+  /** Returns the state of the calls at the given positions. */
   callsAt(positions: readonly number[], checks: FileChecks = {}): Promise<CallState[]> {
     const ids = positions.map((at) => taskIdAt(this.storedRun.calls, at));
     return this.#callsOf(ids, positions, checks);
   }
 
-  /** All calls, by their positions. */
+  /** Returns the state of all calls, by position. */
   async calls(checks: FileChecks = {}): Promise<CallState[]> {
     const all: CallState[] = [];
     for (let from = 0; from < this.count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, this.count - from);
       const positions = Array.from({ length }, (_, k) => from + k);
       all.push(...(await this.callsAt(positions, checks)));
-      // Files are looked at in this thread, which has heartbeats to send.
+      // File checks are synchronous, so yield regularly to let heartbeats go out.
       await nextTurn();
     }
     return all;
@@ -192,12 +196,12 @@ export class RunState {
     });
   }
 
-  /** Nearly every result is in its file, as the journal says; that takes no promise. */
+  /** A synchronous fast path for the usual case, in which the result file matches its journal entry. */
   #usualResult(id: number, { done }: CallEntries, checks: FileChecks): Found | undefined {
     if (this.#isPacked) return done && this.#usualRecord(done, checks);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
-    // If the cached size is out of date, the file gets the closer look of `#find`.
+    // A stale cached size is harmless, because `#find` then checks the file properly.
     const stats = statCached(join(this.payload.folder, done.file));
     if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, checks)) return undefined;
     return { result: this.#resultOf(done, "payload", this.payload.folder) };
@@ -224,7 +228,7 @@ export class RunState {
       ? ((await this.#inPacks(call, checks).catch(unlessGone)) ?? {})
       : await this.#inPayload(call, checks);
     const inPlace = inFile.result ?? (await this.#inContainer(call));
-    // A staged result of the same revision is a second attempt's, and the first one counts.
+    // A staged result of the same revision comes from a second attempt, and the first result wins.
     const result = (await this.#staged(call, inPlace?.revision ?? -1, checks)) ?? inPlace;
     return { ...inFile, ...(result && { result }) };
   }
@@ -248,8 +252,8 @@ export class RunState {
   }
 
   /**
-   * Superseded records stay in their packs, so only the one that the journal describes counts, or one of a
-   * later revision whose worker outlived the process that would have written its line.
+   * Finds a call's result in the packs, which also contain superseded records. Accepts only the record that
+   * the journal describes, or one from a later revision whose worker outlived the run's owner.
    */
   async #inPacks({ id, done }: Call, checks: FileChecks): Promise<Found> {
     const { folder } = this.payload;
@@ -270,7 +274,7 @@ export class RunState {
     return broken ? { broken } : {};
   }
 
-  /** Undefined unless the record has the result that the line describes. */
+  /** Returns the record's result if it matches the journal entry. */
   #toldIn(record: PackRecord, done: DoneEntry): StoredResult | undefined {
     const packed = this.packs.placeOf(done, record);
     if (packed === undefined) return undefined;
@@ -296,7 +300,10 @@ export class RunState {
     );
   }
 
-  /** Only the first revision's workers write where results belong; what the container shows counts too. */
+  /**
+   * Infers the revision of a result without a journal entry. Workers write directly to the payload folder
+   * only in revision 0, so that is assumed unless the current container shows the pending call as done.
+   */
   async #revisionOfUnknown({ id, at }: Call): Promise<number> {
     const isPending = at !== undefined && this.#accepted.pending.has(id);
     return isPending && (await this.held())?.shows(at) ? this.#accepted.revision : 0;
@@ -310,7 +317,7 @@ export class RunState {
     for (const [revision, listing] of this.staging) {
       const file = revision > newerThan ? listing.fileOf(id) : undefined;
       if (file === undefined) continue;
-      // Its line is written before it is moved.
+      // A staged file may already have a journal entry, which is written before the move.
       const told = done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
       const isTold = told && (await checksumOrNone(join(listing.folder, file))) === told.crc32;
       if (told && isTold) return this.#resultOf(told, "staging", listing.folder);
@@ -320,18 +327,19 @@ export class RunState {
     return undefined;
   }
 
-  /** A file that has no line, because its worker outlived the process that would have written it. */
+  /** Describes a file that has no journal entry, because its worker outlived the run's owner. */
   async #unknown(
     folder: string,
     file: string,
     revision: number,
     { trustsUnsynced }: FileChecks,
   ): Promise<StoredResult | undefined> {
-    // Without flushing, headers may be there without elements, and only a checksum in the journal tells.
+    // Without fsync, a file may have its headers but not its data. Only a checksum in the journal would
+    // reveal that.
     if (!this.storedRun.run.fsync && !trustsUnsynced) return undefined;
     const found = await describeResult(folder, file, this.storedRun.run.runId).catch(unlessGone);
     const stats = statNow(join(folder, file));
-    // The names of its further files come from the file itself, and are moved and deleted.
+    // The names of additional files come from the untrusted file itself, and are later moved and deleted.
     if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
     const { codeHash = this.#codeOf(revision) } = found;
     const written = { ...found, codeHash };
@@ -341,7 +349,7 @@ export class RunState {
 
   async #inContainer(call: Call): Promise<StoredResult | undefined> {
     const { id, at, done, isVoid } = call;
-    // The file of an object is the only complete copy.
+    // The container has only an object's fields, so it cannot replace the object's file.
     if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
     // In a pack, the objects among several outputs share their record with the arrays.
     if (this.#isPacked && done?.apart !== undefined) return undefined;
@@ -364,7 +372,7 @@ export class RunState {
     return revision ?? revisionOfOlderLines(this.storedRun.run);
   }
 
-  /** The code that the calls of a revision ran, for a result that does not say. */
+  /** Returns the code hash of a revision, for results that do not record their own. */
   #codeOf(revision: number): string {
     const { code } = this.storedRun.run;
     return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
@@ -391,10 +399,10 @@ export class RunState {
 
 type Call = CallEntries & Pick<CallState, "id" | "at">;
 
-/** The owner of a live run moves files while others look. */
+/** Tolerates a missing file, because the owner of a live run may move it at any time. */
 const checksumOrNone = (path: string) => checksum(path).catch(unlessGone);
 
-/** How many calls there must be, as far as results tell. */
+/** Returns the minimum number of calls that these results imply. */
 export function callsIn(results: ReadonlyMap<number, unknown>): number {
   let last = -1;
   for (const index of results.keys()) last = Math.max(last, index);

@@ -1,5 +1,4 @@
-// Reads what single calls of a run have printed, from their log files or from packs.
-// Changes nothing.
+// Reads the logs of individual calls, from log files or packs.
 
 import { constants, open } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,9 +15,10 @@ export async function packedLogsOf({ run, paths }: StoredRun) {
 }
 
 /**
- * Gives the log of a call by its number; empty if it has printed nothing. Packs are scanned once, when needed.
+ * Returns a function that reads a call's log by number, or an empty string. Packs are scanned once, on
+ * first use.
  *
- * @param how - `lastBytes`: of a longer log it gives about so much of the end, after a mark
+ * @param how - `lastBytes` shortens a longer log to about that much of its end, preceded by `…`
  */
 export function logReader(
   storedRun: StoredRun,
@@ -40,7 +40,7 @@ export function logReader(
 }
 
 async function endOfFile(path: string, bytes: number): Promise<string> {
-  // In another user's run, a link could bring one of the reader's own files into a report.
+  // Do not follow links. In another user's run, one could leak the reader's own files into a report.
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
   try {
     const { size } = await file.stat();

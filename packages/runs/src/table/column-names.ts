@@ -1,5 +1,4 @@
-// Names the columns of the table of a run: as their fields are called, with a prefix only where two would
-// be called the same. Pure.
+// Names the columns of a run's table after their fields, adding a prefix only where names would collide.
 
 import { takeName } from "../container/fields.js";
 import { callColumn, statusColumns } from "./results-table.js";
@@ -7,12 +6,12 @@ import { callColumn, statusColumns } from "./results-table.js";
 type Paths = readonly (readonly string[])[];
 
 /**
- * @param inputs - each begins with the name of its argument
- * @param made - the names of the results' fields
- * @returns a name for each, the inputs first
+ * @param inputs - the paths of the input fields, each starting with the argument's name
+ * @param made - the names of the result fields
+ * @returns the column names, with the inputs first
  */
 export function columnNames(inputs: Paths, made: readonly string[]): string[] {
-  // The fields of an argument go without its name, unless two arguments have the same.
+  // Omit the argument's name from its fields, unless two arguments have the same field.
   const short = inputs.map((path) => (path.length > 1 ? path.slice(1) : path).join("."));
   const isRepeated = repeatedIn(short);
   const given = short.map((name, k) => (isRepeated(name) ? (inputs[k] ?? []).join(".") : name));
@@ -26,7 +25,7 @@ export function columnNames(inputs: Paths, made: readonly string[]): string[] {
   const plain = new Set(wanted.map(({ name }) => name).filter((name) => !needsPrefix(name)));
   const taken = new Set([...fixed, ...plain]);
   return wanted.map(({ name, prefix }) => {
-    // The first to ask keeps a plain name.
+    // The first column with a name keeps it unchanged.
     if (plain.delete(name)) return name;
     return takeName(needsPrefix(name) ? prefix + name : name, taken);
   });

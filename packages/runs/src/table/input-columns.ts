@@ -1,5 +1,5 @@
-// What the calls of a run were given, as columns of its table. Objects are taken apart by the rule for
-// results. Where the inputs themselves were not stored, their shortened record stands in.
+// Provides the calls' arguments as table columns. Objects are flattened in the same way as results. If the
+// inputs were not stored, their shortened record is used instead.
 
 import { shortenEnd } from "@acme/runtime/text";
 import { isWholeFloat } from "@acme/runtime/values";
@@ -21,11 +21,11 @@ import type { TableField } from "./result-fields.js";
 /** The fields of the arguments of a call, by its position; each path begins with the argument's name. */
 export interface InputFields {
   (at: number): readonly TableField[];
-  /** The values are the labels of a map that Python has made. */
+  /** True if the values are labels for the arguments of a Python map. */
   readonly areLabels?: boolean;
 }
 
-/** @returns undefined if the folder does not say what calls were given */
+/** @returns undefined if the run has no record of its arguments */
 export async function readInputFields(
   storedRun: StoredRun,
   count: number,
@@ -41,7 +41,7 @@ export async function readInputFields(
 function fieldsOfInputs(inputs: CallInputs): InputFields {
   const { layout } = inputs;
   const names = argumentNames(inputs);
-  // What all calls share is in every row, so a long text is shortened.
+  // Shared values are repeated in every row, so long strings are shortened.
   const shared = shownArguments(layout, layout.arguments).map((source, k) => {
     if (source.from !== "shared") return undefined;
     return fieldsOf(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
@@ -67,11 +67,17 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
   return Object.assign(fieldsAt, { areLabels: layout.isLabelled === true });
 }
 
-/** {@link cellOf} would shorten a list that is long or contains NaN, and unequal ones could then look the same. */
+/**
+ * Formats a list label in full. {@link cellOf} shortens long lists and those with NaN, so distinct ones
+ * could look equal.
+ */
 const wholeLabel = (label: unknown): unknown =>
   Array.isArray(label) && !isLittle(label, resultLimits.cellBytes) ? pythonText(label) : label;
 
-/** A value as a table has it: itself if it is single or short and plain, else a text that describes it. */
+/**
+ * Converts a value to a table cell. Scalars and short plain data are kept, and anything else is described
+ * as text.
+ */
 export function cellOf(value: unknown): unknown {
   if (value === undefined || value === null) return null;
   if (isWholeFloat(value)) return value;

@@ -1,5 +1,5 @@
-// The arrays of numbers in the result of a call, whether they are outputs or fields of an object.
-// Loads no code of the run.
+// Extracts the numeric arrays from a call's outputs and object fields, without loading any of the run's
+// code.
 import { convert, type NDArray } from "@acme/hdf5";
 import { orElse, sizeOf } from "@acme/runtime/values";
 import { arrayIn, objectFiles, readFields } from "../container/object-files.js";
@@ -12,7 +12,11 @@ export interface NumericArray {
   readonly data: Float64Array;
 }
 
-/** Those with several elements, of a call that is done. @throws Error if its files are gone or damaged */
+/**
+ * Returns a finished call's numeric arrays that have more than one element.
+ *
+ * @throws Error if its files are missing or damaged
+ */
 export async function numericArrays(state: RunState, call: CallState): Promise<NumericArray[]> {
   const { written, folder } = call.result as StoredResult;
   const outputs = [...arrayShapes(written)].flatMap(([name, shape]) =>
@@ -30,7 +34,7 @@ export async function numericArrays(state: RunState, call: CallState): Promise<N
   }
   return found.flatMap(([name, array]) => {
     const size = array === undefined ? 0 : sizeOf(array.shape);
-    // Complex numbers have two elements each.
+    // Skip complex arrays, whose data has two entries per element.
     if (array === undefined || size < 2 || array.data.length !== size) return [];
     const data = orElse(() => convert(array, "float64").data as Float64Array, undefined);
     return data === undefined ? [] : { name, shape: array.shape, data };

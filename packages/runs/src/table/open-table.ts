@@ -1,5 +1,4 @@
-// The table of a run together with the state that it was read from, and what is doubtful about it.
-// Changes nothing in the folder.
+// Opens the table of a run, and collects warnings about its content.
 import { resultLimits } from "../limits.js";
 import { warningsOf } from "../records/run-description.js";
 import type { CallState, RunState } from "../state/run-state.js";
@@ -12,7 +11,7 @@ export interface OpenTable {
   readonly warnings: readonly string[];
 }
 
-/** @param calls - all of the run, if the caller has them in memory */
+/** @param calls - all calls of the run, if the caller already has them in memory */
 export async function openTable(state: RunState, calls?: readonly CallState[]): Promise<OpenTable> {
   const { storedRun } = state;
   const inputs = await readInputFields(storedRun, state.count);

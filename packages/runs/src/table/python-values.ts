@@ -1,5 +1,5 @@
-// Reads the results of a run for Python: its own pickles as they are, and everything else as a pickle that is
-// made here. Executes nothing but what `readResults` loads. Changes nothing in the folder.
+// Reads a run's results as pickles for Python. Stored pickles are passed through, and other results are
+// converted. No code is executed except what `readResults` loads.
 import { PyTuple, pythonNode, writePickle } from "@acme/python";
 import { readPart, readStart } from "../files/frame-files.js";
 import { storedFile } from "../files/stored-files.js";
@@ -8,16 +8,16 @@ import { RunState, type StoredResult } from "../state/run-state.js";
 import { type RunResults, readResults } from "./read-results.js";
 import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
 
-/** A result that has been found. */
+/** One result, ready to be pickled for Python. */
 export interface ResultForPython {
-  /** The file that it is in, if reading it would execute code from there. */
+  /** The result's file, if loading the result could execute code from it. */
   readonly executes: string | undefined;
-  /** If there is one, the pickle holds the datasets that it refers to. */
+  /** The recipe that restores the Python types. If set, `pickle` returns the datasets that it refers to. */
   readonly recipe: string | undefined;
   pickle(): Promise<Uint8Array>;
 }
 
-/** The results of a run as they were when this was made. */
+/** A snapshot of a run's results. */
 export class PythonValues {
   readonly #state: RunState;
   #results: Promise<RunResults> | undefined;
@@ -50,7 +50,7 @@ export class PythonValues {
       const names = [...arrayShapes(written).keys()];
       const arrays = await arraysOf(this.#state, call, names);
       const datasets = names.map((name) => arrays.get(name));
-      // Python knows no text of a fixed number of bytes.
+      // Convert fixed-width text, for which Python has no type, to ordinary strings.
       return pickleOf(
         datasets.map((one) => (Array.isArray(one?.data) ? { ...one, dtype: "str" } : one)),
       );
@@ -59,7 +59,7 @@ export class PythonValues {
     return { executes: isOnlyArrays ? undefined : file.path, recipe: types?.recipe, pickle };
   }
 
-  /** The result of a program, of JavaScript or of a Python file, as a JavaScript program gets it. */
+  /** Pickles the value that `readResults` returns, for results of programs, JavaScript and Python files. */
   async #converted(id: number, outputs: number): Promise<Uint8Array> {
     const { folder, name } = this.#state.storedRun.paths;
     this.#results ??= readResults(folder, { name });

@@ -1,5 +1,5 @@
-// What JavaScript reads of the results of a run: the rows of its table, the same as text, and the value of
-// each call on demand. Changes nothing in the folder.
+// Implements `readResults`, which gives JavaScript a run's table as rows or text, and each call's value on
+// demand.
 
 import { asArray, type NDArray } from "@acme/hdf5";
 import { ArgumentError, checkOptions } from "@acme/protocol";
@@ -35,7 +35,7 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   readonly inputColumns: readonly string[];
   /** The names of the columns with results. */
   readonly resultColumns: readonly string[];
-  /** What makes results doubtful, and notes on data missing from the table; usually empty. */
+  /** Warnings about possibly outdated results and about data missing from the table; usually empty. */
   readonly warnings: readonly string[];
   /**
    * Reads the rows into an array; `{ sort: "loss", head: 5 }` gives the five lowest.
@@ -166,7 +166,7 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
   const names = [...arrayShapes(written).keys()];
   const outputs = new Map<string, unknown>();
   try {
-    // A single value that is all of a result is stored as a list of one, as ACME does.
+    // As in ACME, a result that is one scalar is stored as an array of length one.
     const isWrapped = state.storedRun.rules.layout === null && names.length === 1;
     for (const [name, array] of names.length > 0 ? await arraysOf(state, call, names) : []) {
       outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
@@ -190,7 +190,7 @@ function positionOf({ storedRun, count }: RunState, id: number): number {
   throw new NoResultError(id, "the run has no such call; its table lists them in the column call");
 }
 
-/** An array in the form in which functions return one. */
+/** Converts a stored array back to the form in which a function would return it. */
 function plainValue(array: NDArray, isSingle: boolean): unknown {
   const { data, shape } = array;
   const isText = !ArrayBuffer.isView(data);

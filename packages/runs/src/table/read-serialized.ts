@@ -1,5 +1,4 @@
-// Reads the whole value of a result that is not in HDF5. Functions in it are loaded.
-// Knows nothing of the run that it belongs to.
+// Reads the complete value of a `.msgpack` or `.pickle` result, loading any JavaScript functions in it.
 
 import { expectKind } from "@acme/protocol";
 import { readPythonPickle } from "@acme/python";
@@ -27,7 +26,11 @@ export async function readSerialized<T = unknown>(path: string): Promise<T> {
   return (await readObject({ name: path, path })) as T;
 }
 
-/** The same for a file that may be in a pack. @throws SerializedFileError */
+/**
+ * Like `readSerialized`, for a file that may be in a pack.
+ *
+ * @throws SerializedFileError
+ */
 export async function readObject({ name, path, part }: StoredFile): Promise<unknown> {
   try {
     if (!name.endsWith(".pickle")) return await decodeValue(readFrames(path, part));

@@ -1,16 +1,16 @@
-// The fields of a result that is an object, as the table shows them. Beyond the fields of the container,
-// these include the single values that Python has converted for the table, such as a `Decimal`.
+// Provides the table fields of a result that is an object. Besides the container's fields, these include
+// scalars that Python has converted for the table, such as a `Decimal`.
 import { PythonObject } from "@acme/python";
 import { asFloat } from "@acme/runtime/values";
 import { type Field, keyOf, scalarOf } from "../container/fields.js";
 import type { StoredFields } from "../container/object-files.js";
 
 export interface TableField extends Field {
-  /** If another column has the same name, only this one is renamed. */
+  /** If true, this column is the one to be renamed when names collide. */
   readonly isExtra?: boolean;
-  /** Python has returned a float, even if the value is a whole number. */
+  /** True if Python returned a float, even if its value is a whole number. */
   readonly isFloat?: boolean;
-  /** The table cannot show the value although it is no array, so a warning names it. */
+  /** True for a non-array value that the table cannot show. A warning lists such fields. */
   readonly isUnshown?: boolean;
 }
 
@@ -40,7 +40,7 @@ export const hasNoCell = ({ value, isUnshown }: TableField): boolean =>
 
 const isScalar = (value: unknown): boolean => scalarOf(value) !== undefined;
 
-/** The value in a form that tells `2.0` from `2`. */
+/** Returns the value in a form that distinguishes `2.0` from `2`. */
 export const exactValue = ({ value, isFloat }: TableField): unknown =>
   isFloat && typeof value === "number" ? asFloat(value) : value;
 

@@ -1,11 +1,11 @@
-// The table of a run as text, and how `readTable` knows it again: which columns it always has, and how
-// its texts are kept from being taken for formulas or numbers. Reads and writes no files.
+// Formats a run's table as text, escaping strings that could be mistaken for formulas or numbers. Also lets
+// `readTable` recognize such a table by its fixed columns, and undo the escapes.
 import { isMissingText } from "@acme/config";
 import { isNumberText, withoutFormula } from "@acme/runtime/text";
 import { floatText, isWholeFloat } from "@acme/runtime/values";
 import { jsonText } from "../inputs/json-text.js";
 
-/** The first column, and the last ones. */
+/** The first column of every table. `statusColumns` come last. */
 export const callColumn = "call";
 const ofEveryTable = ["status", "error", "seconds", "host"] as const;
 export const statusColumns = [...ofEveryTable, "cpu_seconds", "peak_bytes"] as const;
@@ -15,11 +15,11 @@ export type TableFormat = "csv" | "tsv" | "jsonl";
 
 export const tableFormats: readonly TableFormat[] = ["csv", "tsv", "jsonl"];
 
-/** Other programs may have added columns to it, or put them in another order. */
+/** Whether a header is that of a results table, even if another program has added or reordered columns. */
 export const isResultsTable = (header: readonly string[]): boolean =>
   [callColumn, ...ofEveryTable].every((name) => header.includes(name));
 
-/** The line with the names of the columns; empty where every row has them. */
+/** Returns the header line, or an empty string for JSON Lines. */
 export const headerLine = (columns: readonly string[], format: TableFormat): string =>
   format === "jsonl" ? "" : rowLine(columns, columns, format);
 
@@ -54,7 +54,7 @@ function cellText(cell: unknown): string {
   return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-/** The text of a cell of such a table, as it was before it was escaped for spreadsheets. */
+/** Removes the escape that keeps spreadsheets from treating a cell as a formula. */
 export const unescaped = (text: string): string =>
   text.startsWith("'") && withoutFormula(text.slice(1)) === text ? text.slice(1) : text;
 

@@ -1,5 +1,5 @@
-// The types of the rows of a results table, and how they follow from the types of a map. They mirror
-// container/fields.ts and column-names.ts. Holds no code that runs.
+// The row types of a results table, inferred from the types of a map. They mirror the runtime rules in
+// container/fields.ts and column-names.ts.
 
 /** The columns that every row of a results table has. Inputs and scalar results are additional fields. */
 export interface ResultRow {
@@ -49,14 +49,17 @@ interface Column<Name extends string = string, Cell = unknown> {
   readonly cell: Cell;
 }
 
-/** A name that another column has too gets a prefix. */
+/** Adds a prefix to names that collide with another column. */
 type Named<Columns extends Column, Taken, Prefix extends string> = {
   readonly [One in Columns as One["name"] extends Taken | keyof ResultRow
     ? `${Prefix}${One["name"]}`
     : One["name"]]: One["cell"];
 };
 
-/** A field that two arguments have is named after their parameters, so it is left out. */
+/**
+ * Omits fields that two arguments share, because their columns use parameter names, which the compiler
+ * cannot see.
+ */
 type InputColumns<Args, Found extends Column = never> = Args extends readonly [
   infer First,
   ...infer Rest,
@@ -94,7 +97,7 @@ type FieldColumns<
       }[FieldName<Value>]
     : never;
 
-/** None for a dictionary, whose names are not known. */
+/** The field names of an object. A dictionary has none, since its keys are unknown. */
 type FieldName<Value> = string extends keyof NonNullable<Value>
   ? never
   : keyof NonNullable<Value> & string;
@@ -105,14 +108,14 @@ type ValueColumns<Value, Name extends string, Depth extends unknown[]> = unknown
     ? Column<Name, CellOf<Value>>
     : FieldColumns<Value, `${Name}.`, Depth>;
 
-/** Only plain objects are taken apart. Methods are the sign of a class that the compiler can see. */
+/** Only plain objects are flattened. A type with methods is assumed to be a class. */
 type IsRecord<Value> = [Value] extends [Scalar | { data: unknown; shape: unknown }]
   ? false
   : [Extract<KnownValues<Value>, (...args: never[]) => unknown>] extends [never]
     ? true
     : false;
 
-/** Without fields of type `any`, which would pass for methods. */
+/** The types of an object's fields, except `any`, which would be mistaken for a method. */
 type KnownValues<Value> = {
   [Name in keyof Value & string]: unknown extends Value[Name] ? never : Value[Name];
 }[keyof Value & string];

@@ -1,5 +1,4 @@
-// Sorts the rows of a run's table, and takes the first of them.
-// Does not know how rows are read or shown.
+// Applies `sort` and `head` to the rows of a run's table.
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import { compareKeys, type SortKey, sortKeyOf } from "@acme/runtime/values";
 import { firstOf } from "../core/plan-text.js";
@@ -23,7 +22,11 @@ interface Keyed {
   readonly isDone: boolean;
 }
 
-/** Some rows at a time. @throws ArgumentError, before any is read */
+/**
+ * Yields the selected rows in batches.
+ *
+ * @throws ArgumentError before any row is read
+ */
 export function selectRows(table: TableRows, selection: RowSelection): AsyncIterable<unknown[][]> {
   checkOptions(["sort", "head"], selection);
   const { sort, head = Number.POSITIVE_INFINITY } = selection;
@@ -63,7 +66,7 @@ async function* sortedRows(
     for (const cells of batch) {
       kept.push({ cells, key: sortKeyOf(cells[column]), isDone: cells[status] === "done" });
     }
-    // The best few of a million rows need no memory for all.
+    // Trim as we go, so that memory use depends on `head` and not on the size of the table.
     if (kept.length > 2 * head) kept = kept.sort(compare).slice(0, head);
   }
   const rows = kept.sort(compare).slice(0, head);

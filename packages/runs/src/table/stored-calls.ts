@@ -1,5 +1,4 @@
-// Reads what single calls of a run have returned, from their files or from the container that has taken
-// their place. Which results there are is the state's to say. Changes nothing.
+// Reads the results of individual calls, from their files or from the container if it has replaced them.
 
 import { type NDArray, readDataset } from "@acme/hdf5";
 import { NoResultError } from "../errors.js";
@@ -7,7 +6,11 @@ import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import { inspectStored, storedFile } from "../files/stored-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
-/** The call at a position, whose checksum has been compared. @throws NoResultError unless it is done */
+/**
+ * Returns the call at a position after verifying its result's checksum.
+ *
+ * @throws NoResultError unless the call is done
+ */
 export async function finishedCall(state: RunState, at: number): Promise<CallState> {
   const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
   if (call.result !== undefined) return call;
@@ -16,7 +19,7 @@ export async function finishedCall(state: RunState, at: number): Promise<CallSta
   throw new NoResultError(id, broken ? "its file is damaged: resume the run" : "resume the run");
 }
 
-/** The outputs of a result that are arrays, by their names. */
+/** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
   const others = outputsApart(apart);
   const all = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`);
@@ -25,9 +28,9 @@ export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, 
 }
 
 /**
- * Some arrays of a call that is done.
+ * Reads the named arrays of a finished call.
  *
- * @throws Error if its file is gone or damaged, or the container has been replaced
+ * @throws Error if its file is missing or damaged, or the container has been replaced
  */
 export async function arraysOf(
   state: RunState,

@@ -1,6 +1,5 @@
-// The rows of the table of a run. The results are gone through twice, for the columns and then for the
-// rows, so that no row has to be kept, unless the caller keeps all anyway.
-// How rows are written as text is not known here.
+// Produces the rows of a run's table. It reads the results twice, first to find the columns and then for
+// the rows, so that the rows need not be kept in memory.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";
@@ -24,24 +23,24 @@ import {
 import { callColumn, statusColumns } from "./results-table.js";
 import { arrayShapes, arraysOf } from "./stored-calls.js";
 
-/** What calls had in one field. */
+/** The kinds of values that one field has had in any call. */
 interface Seen {
   readonly path: readonly string[];
   scalar: boolean;
-  /** A list, or another value that is not single. */
+  /** A list or another non-scalar value. */
   other: boolean;
-  /** An output of several elements: one with a single element is then an array too. */
+  /** An output with several elements. The field then counts as an array even in calls where it has one. */
   array: boolean;
-  /** Some call has a single value that is an extra field, and some call has one that is not. */
+  /** Whether the field has occurred as an extra field (see `TableField.isExtra`), and as a regular one. */
   extra: boolean;
   regular: boolean;
-  /** A value that is no array, but that a cell cannot hold. */
+  /** A non-array value that a cell cannot hold. */
   unshown: boolean;
   /** A value whose cell stays empty if the field becomes a column. */
   blank: boolean;
 }
 
-/** The fields that calls have, by their keys. */
+/** Collects the fields of all calls, by key. */
 class Survey {
   readonly seen = new Map<string, Seen>();
   hasTooMany = false;
@@ -96,7 +95,7 @@ export class TableRows {
   #results: Places = new Map();
 
   readonly #calls: readonly CallState[] | undefined;
-  /** By position: the fields that the survey has read, without the values that are not single. */
+  /** The fields cached from the first pass, by position. Only small scalar values are kept. */
   readonly #kept = new Map<number, readonly KeptField[]>();
   #keptFields = 0;
 
@@ -106,7 +105,12 @@ export class TableRows {
     this.#inputsAt = inputsAt;
   }
 
-  /** @param calls - all of the run, if the caller has them in memory; most files are then read only once */
+  /**
+   * Reads all results once to find the columns.
+   *
+   * @param calls - all calls of the run, if the caller has them in memory; most files are then read only
+   *   once
+   */
   static async survey(
     state: RunState,
     inputsAt: InputFields,
@@ -123,7 +127,7 @@ export class TableRows {
       }
     }
     const given = [...inputs.seen.values()].map(({ path }) => path);
-    // Fields that are no columns keep their names too, which the container gives to their datasets.
+    // Name all fields, even those without a column, so that names match the container's datasets.
     const fields = [...results.seen.values()];
     const names = fieldNames(fields.map(({ path }) => path));
     const named = fields.map((field, k) => ({ ...field, name: names[k] as string }));
@@ -164,7 +168,7 @@ export class TableRows {
         else survey.note(path, "scalar", isExtra ? "extra" : "regular");
       }
     } catch {
-      // Its row will say so.
+      // The call's row reports the unreadable file later.
     }
   }
 
@@ -176,7 +180,7 @@ export class TableRows {
     if (kept.length > 0 && this.#keptFields <= resultLimits.fieldsKept) this.#kept.set(at, kept);
   }
 
-  /** Undefined if the file has to be read again. */
+  /** Returns a call's cached fields, or undefined if its file has to be read again. */
   #keptFieldsAt(at: number): TableField[] | undefined {
     const kept = this.#kept.get(at);
     const isNeeded = (one: KeptField) => "isLeftOut" in one && this.#results.has(keyOf(one.path));
@@ -210,16 +214,17 @@ export class TableRows {
       const length = Math.min(resultLimits.callsAtOnce, count - from);
       const positions = Array.from({ length }, (_, k) => from + k);
       yield this.#calls?.slice(from, from + length) ?? this.#state.callsAt(positions);
-      // Files are read in this thread, which may have other work.
+      // Reading is synchronous, so yield to the event loop between batches.
       await nextTurn();
     }
   }
 
   /**
-   * Some rows at a time, each with a cell per column.
+   * Yields the rows in batches, with one cell per column.
    *
-   * @param options - `isExact`: a field that a call lacks is undefined instead of null, and results keep whole floats
-   * @throws NoResultError if files go meanwhile
+   * @param options - with `isExact`, missing fields are undefined instead of null, and whole floats stay
+   *   floats
+   * @throws NoResultError if files are deleted during the read
    */
   async *read({ isExact = false } = {}): AsyncGenerator<unknown[][]> {
     for await (const batch of this.#batches()) {
@@ -271,7 +276,7 @@ export class TableRows {
       put(fields.length > 0 ? shown : [{ path: ["result_0"], value: null }], this.#results);
       return ended("done");
     } catch (error) {
-      // A file that is not what its line says may have a good copy in the container.
+      // If the file is damaged, the container may still have a good copy.
       const [checked] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
       if (checked?.result?.place === "container" && result.place !== "container") {
         return this.#rowOf(checked, isExact);
@@ -306,7 +311,7 @@ export class TableRows {
   }
 }
 
-/** Each dataset is a column, and that of a named tuple is one under its own name too. */
+/** Returns one column per dataset. A named tuple's datasets also get columns under their member names. */
 function outputColumns(
   result: WrittenResult,
 ): [column: string, output: string, element?: number][] {

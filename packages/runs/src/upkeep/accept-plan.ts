@@ -1,5 +1,5 @@
-// Makes a plan the accepted one of its run. `run.json` switches everything at once: wherever a crash comes,
-// the folder holds the old plan or the new one. No result is touched.
+// Stores a plan as the accepted plan of its run, without touching any result. Replacing `run.json` is the
+// atomic commit, so after a crash the folder holds either the old plan or the new one.
 
 import { isDeepStrictEqual } from "node:util";
 import { cleanUp } from "@acme/runtime/files";
@@ -17,7 +17,7 @@ import { keepSources, type Source, storeSources } from "../records/stored-source
 export interface PlanRecords {
   readonly before: StoredRun;
   readonly next: StoredRun;
-  /** The packed function, and the hash in the name of its file. */
+  /** The serialized function, and the hash in the name of its file. */
   readonly code: { readonly hash: string; readonly frames: readonly Uint8Array[] };
   readonly inputs: EncodedInputs;
   readonly sources: readonly Source[];
@@ -30,7 +30,7 @@ export async function acceptPlan(records: PlanRecords): Promise<void> {
   const { run, paths, calls } = next;
   const isNew = before.run.code.length === 0;
   const isRevised = run.revision !== before.run.revision;
-  // `run.json` is written with the others but named last, and flushes their names with its own.
+  // `run.json` is written concurrently but published last, and its folder sync covers the other files too.
   const how = { replace: true, syncsFolder: false };
   const writing = [
     writeFrames(codePath(paths, code.hash), code.frames, how),

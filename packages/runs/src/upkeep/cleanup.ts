@@ -1,5 +1,5 @@
-// Deletes old run folders that have default names, and says when there are many.
-// Looks into a run only to see whether it is in use.
+// Deletes old run folders that have default names and are not in use, and notifies the user when there are
+// many.
 
 import { join, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
@@ -51,7 +51,8 @@ export async function cleanup({
     const path = join(resolve(folder), entry.name);
     const mtimeMs = statNow(path)?.mtimeMs;
     if (mtimeMs === undefined) continue;
-    // A file server's clock may be ahead, and even here a time has fractions that `now` lacks.
+    // The age could be negative: a file server's clock may be ahead, and mtime is more precise than
+    // `Date.now()`.
     const ageMs = Math.max(0, Date.now() - mtimeMs);
     if (ageMs < olderThanDays * dayMs) continue;
     if (await remove(path)) removed.push(path);
@@ -61,9 +62,9 @@ export async function cleanup({
 }
 
 /**
- * Before a run makes one more folder here: removes old ones if that was asked for.
+ * Removes old run folders, if requested, before a new one is created in the working directory.
  *
- * @returns what there is to tell about them
+ * @returns messages for the user
  */
 export async function tidyRunFolders(
   olderThanDays: number | undefined,

@@ -1,5 +1,5 @@
-// Frees the space of results once the container holds them all: deletes their files, or replaces the packs
-// of a run by one with what is still needed. Does not check that the container is whole.
+// Frees disk space by deleting result files, or by compacting a run's packs into one. The caller must have
+// checked that the container holds all results.
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -13,8 +13,9 @@ import { type CallState, RunState } from "../state/run-state.js";
 import { packedLogsOf } from "../table/call-logs.js";
 
 /**
- * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
- * @returns how many files were deleted
+ * @param options - set `withRemoved` to also delete the results of calls that are no longer among the
+ *   inputs
+ * @returns the number of deleted files
  */
 export async function dropCopied(
   storedRun: StoredRun,
@@ -22,7 +23,7 @@ export async function dropCopied(
 ): Promise<number> {
   if (storedRun.rules.kind !== "packed") return removeCopied(storedRun, { withRemoved });
   const state = await RunState.load(storedRun);
-  // Of two copies of a record, the one that is kept must be intact.
+  // Verify checksums, so that the intact copy is kept if a record exists twice.
   const checks = { checksSinceMs: -1 };
   const removed = withRemoved ? [] : await state.removedCalls(checks);
   const calls = [...(await state.calls(checks)), ...removed];
@@ -46,7 +47,7 @@ function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord
   return record && { ...record, notes: notesOf(folder, record), data: dataOf(folder, record) };
 }
 
-/** The old packs go only when the new one is on the disk; until then records are there twice. */
+/** Writes a new pack, and deletes the old ones only once it is on disk. Until then, records exist twice. */
 async function replacePacks(
   place: PackFolder,
   packs: readonly string[],

@@ -1,11 +1,10 @@
-// Deletes the pickles of functions and arguments that the accepted plan of a run no longer needs.
-// What is in them is known to Python only.
+// Deletes the pickles of functions and arguments that a run's accepted plan no longer needs.
 
 import { join } from "node:path";
 import { cleanUp, namesIn } from "@acme/runtime/files";
 import type { RunPaths } from "../records/run-paths.js";
 
-/** @param needed - names of the files that stay @returns how many were deleted */
+/** Deletes all pickles except those named in `needed`. Returns the number of deleted files. */
 export async function dropObjects(
   { objects }: RunPaths,
   needed: readonly string[],

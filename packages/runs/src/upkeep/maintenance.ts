@@ -1,5 +1,5 @@
-// Puts the container of a run in order: one that is behind, one that is to hold the results, and one that
-// is to hold them alone. Computes nothing, and accepts no plan, so an older folder keeps its schema.
+// Maintains a run's container: refreshes it when it is stale, copies the results into it (consolidate), and
+// deletes the copied files (tidy). None of this accepts a plan, so an older folder keeps its schema.
 
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
@@ -29,7 +29,11 @@ import { type CallState, RunState } from "../state/run-state.js";
 import { dropCopied } from "./drop-copied.js";
 import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
 
-/** Has `work` done while this process owns the run. @throws RunInUseError, RunFolderLinkError */
+/**
+ * Runs `work` while this process owns the run.
+ *
+ * @throws RunInUseError, RunFolderLinkError
+ */
 async function asOwner<T>(storedRun: StoredRun, work: (state: RunState) => Promise<T>): Promise<T> {
   refuseLinks(storedRun.paths);
   const owner = await OwnerToken.claim(storedRun.paths.records);
@@ -40,7 +44,7 @@ async function asOwner<T>(storedRun: StoredRun, work: (state: RunState) => Promi
   }
 }
 
-/** What the next container of a run has; results that only the present one holds get their files back. */
+/** Returns the content for a new container, after restoring the files of results that only the current one holds. */
 export async function securedContent(
   state: RunState,
   calls: readonly CallState[],
@@ -72,10 +76,10 @@ const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]
   new Set(calls.flatMap(({ id, result }) => (!result && payload.fileOf(id) ? id : [])));
 
 /**
- * Writes the container of a run again if a kill has left it behind.
+ * Rewrites a run's container if it is out of date, as after a killed session.
  *
- * @param isLive - whether workers may be running although nobody owns the folder
- * @returns whether it was
+ * @param isLive - whether workers may be running although the run has no owner
+ * @returns whether the container was rewritten
  */
 export async function refreshContainer(
   storedRun: StoredRun,
@@ -101,7 +105,7 @@ export async function refreshContainer(
   }
 }
 
-/** Whoever ended a run in good order, also by Ctrl-C, has written its container last. */
+/** Whether the container is out of date. A session that ends cleanly, even by Ctrl-C, writes the container last. */
 async function isBehind(storedRun: StoredRun): Promise<boolean> {
   const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized" || isInContainer(run) || (await isOwned(paths.records))) {
@@ -110,28 +114,29 @@ async function isBehind(storedRun: StoredRun): Promise<boolean> {
   const revision = (await inspectFile(paths.container, []))?.attributes.get("inputs_revision");
   if (run.revision && revision !== BigInt(run.revision)) return true;
   if (rules.kind === "packed") {
-    // Also after an orderly end: cancelled calls may have ended later, or the container had no room.
+    // Check even after a clean end: cancelled calls may have finished later, or the disk may have been
+    // full.
     const packs = (await namesIn(paths.payload)).filter((file) => isPackOf(paths.name, file));
     const appendedMs = lastAppendMs(paths.payload, packs);
     const writtenMs = changedMs(paths.container);
-    // Where times are whole seconds, equal ones do not tell which came first.
+    // Equal timestamps in whole seconds do not show which write came first.
     const isUnknown = appendedMs === writtenMs && writtenMs % 1_000 === 0;
     return packs.length > 0 && (appendedMs > writtenMs || isUnknown);
   }
   const { journal, staging } = await RunState.load(storedRun, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
-  // Times of files advance in steps of up to a second: a result may have that of the container.
+  // Timestamps may be as coarse as a second, so a newer result can have the same time as the container.
   return changedMs(paths.payload) >= changedMs(paths.container);
 }
 
-/** Whoever looks at the run of somebody else changes nothing. */
+/** Whether the run belongs to the current user. Reading another user's run must not modify it. */
 function isOwn({ paths }: StoredRun): boolean {
   const uid = statCached(paths.records)?.uid;
   return uid !== undefined && uid === (process.getuid?.() ?? uid);
 }
 
-/** Of a folder: when a file in it got its name. */
+/** Returns the modification time. For a folder, that is when a file was last added, renamed or removed. */
 const changedMs = (path: string): number => statNow(path)?.mtimeMs ?? 0;
 
 function isReadOnly(error: unknown): boolean {
@@ -153,7 +158,11 @@ export async function consolidateRun(storedRun: StoredRun): Promise<void> {
   });
 }
 
-/** All calls, with their checksums. @throws ArgumentError if replacing the container would lose a result */
+/**
+ * Returns all calls after verifying their checksums.
+ *
+ * @throws ArgumentError if replacing the container would lose a result
+ */
 async function checked(state: RunState): Promise<CallState[]> {
   const calls = await state.calls({ checksSinceMs: -1 });
   const advice = "resume the run, which computes them again";
@@ -183,7 +192,7 @@ async function needsFields({ paths }: StoredRun): Promise<boolean> {
 async function addFields(state: RunState): Promise<void> {
   if (!(await needsFields(state.storedRun))) return;
   const calls = await state.calls({ checksSinceMs: -1 });
-  // The container has the only good copy of a result whose file is damaged or gone.
+  // Keep the container if it has the only good copy of a result.
   if (calls.some(({ result }) => result === undefined || result.place === "container")) return;
   await holdResults(await securedContent(state, calls));
 }
@@ -213,7 +222,7 @@ async function putInside(state: RunState): Promise<void> {
         "tidy needs all, so correct or remove the calls that fail, and resume the run",
     );
   }
-  // An earlier session may have put all there, when the files were already being taken away.
+  // An earlier session may already have deleted result files, so the container cannot be rebuilt.
   if (isInContainer(run)) throw new ArgumentError(`${paths.container} is damaged`);
   if (await holdResults(await securedContent(state, calls))) return;
   throw new ArgumentError(

@@ -1,5 +1,5 @@
-// Gives every result of a run its own file and its line in the journal, so that the container can be replaced
-// and another plan accepted without losing any. Only for the owner of the run. Computes nothing.
+// Ensures that every result has its own file and a journal entry, so that none is lost when the container
+// is replaced or a new plan is accepted. Only the run's owner may do this.
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -12,18 +12,18 @@ import { promote } from "./staged-results.js";
 import { unpackContainer } from "./unpack-container.js";
 
 interface Securing {
-  /** Results that only the container has are written back, because it is about to be replaced. */
+  /** Whether to write back the results that only the container holds, because it is about to be replaced. */
   readonly restores: boolean;
   /**
-   * `broken`: files that have the name of a result and are none, before their calls are made. `left-over`:
-   * also temporary files and staging folders, which is safe only while no worker is running.
+   * `broken` removes damaged result files before their calls are rerun. `left-over` also removes temporary
+   * files and staging folders, which is safe only while no worker is running.
    */
   readonly removes: "nothing" | "broken" | "left-over";
 }
 
 /**
- * @param calls - as the state has found them
- * @returns the newest result of each that has one, by its number
+ * @param calls - the calls as found by `state`
+ * @returns each call's newest result, by call number
  */
 export async function secureResults(
   state: RunState,
@@ -74,7 +74,7 @@ function entryOf(
   };
 }
 
-/** A worker would take such a file for the result of an earlier attempt, or fail to replace it. */
+/** Removes damaged files, which a worker would mistake for an earlier attempt's result or fail to replace. */
 async function removeBroken(
   calls: readonly CallState[],
   results: ReadonlyMap<number, StoredResult>,
@@ -93,14 +93,15 @@ async function removeLeftOver(state: RunState, results: ReadonlyMap<number, unkn
   await removeStaging(state);
 }
 
-/** With whatever is still in them. */
+/** Removes the staging folders and their remaining contents. */
 export async function removeStaging({ staging }: RunState): Promise<void> {
   for (const [, { folder }] of staging) await cleanUp(folder);
 }
 
 /**
- * The numbers of the calls of whose results the container has all that is left, and too little to write
- * their files back: it has the fields of objects, and one of an earlier plan has other positions.
+ * Returns the numbers of the calls whose results survive only in the container and cannot be restored from
+ * it. That happens for objects, of which it has only the fields, and if it is from an earlier plan with
+ * other positions.
  */
 export async function onlyInContainer(state: RunState, calls: readonly CallState[]) {
   const { run, paths } = state.storedRun;

@@ -1,6 +1,6 @@
-// Under every plan but the first, workers write into a hidden folder of that revision, and each result is
-// moved to its name when it is safe. So an outdated result stays until its successor exists, and after a
-// crash the place of a file tells its revision.
+// Moves staged results to their final names. After revision 0, workers write into a hidden staging folder
+// for their revision. An outdated result thus stays until its replacement exists, and after a crash a
+// file's location shows its revision.
 
 import { renameSync } from "node:fs";
 import { join } from "node:path";
@@ -14,13 +14,13 @@ import { resultForms } from "../state/result-listing.js";
 interface Promotion {
   readonly folder: string;
   readonly entry: DoneEntry;
-  /** The further files of the older result. */
+  /** The additional files of the result that is being replaced. */
   readonly olderParts: readonly string[];
 }
 
 /**
- * Moves one result to its name. Wherever a crash comes, the older file never has the newer line, and the
- * newer file is either still staged or has its line.
+ * Moves one result to its final name. The order of steps is crash-safe: the new journal entry never
+ * describes the old file, and the new file is either still staged or has its entry.
  */
 export function promote({ payload, name }: RunPaths, journal: Journal, promotion: Promotion): void {
   const { folder, entry, olderParts } = promotion;
@@ -31,7 +31,8 @@ export function promote({ payload, name }: RunPaths, journal: Journal, promotion
     removeFileSync(join(payload, older));
   }
   journal.addNow(entry);
-  // The file that names the others comes last; they may have been moved before a crash.
+  // Move the main file last, since it refers to the others. They may already have been moved before a
+  // crash.
   for (const part of apart.filter((one) => existsNow(join(folder, one)))) {
     renameSync(join(folder, part), join(payload, part));
   }

@@ -1,5 +1,5 @@
-// Writes results that only the container has back into files of their own or a pack, before it is replaced.
-// It reads what `container.ts` writes, and nothing else.
+// Restores results from the container into separate files or a pack, before the container is replaced. It
+// supports only containers written by `container.ts`.
 import { join } from "node:path";
 import {
   copyDataset,
@@ -21,8 +21,8 @@ import { forEachFile } from "../records/run-paths.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
 /**
- * @param calls - in the order of their positions; the newest result of each is in the container
- * @returns by the numbers of the calls: what is on disk now
+ * @param calls - calls whose newest result is in the container, in order of position
+ * @returns the restored results, by call number
  */
 export async function unpackContainer(
   state: RunState,
@@ -43,7 +43,7 @@ export async function unpackContainer(
       const members = new Map<string, Member>();
       if (firsts) members.set("result_0", dataset(firsts.get(at) as NDArray));
       for (const summary of groups?.get(`comp_${at}`) ?? []) {
-        // The header of a record has the checksum of its data, so they cannot be streamed.
+        // Pack records cannot be streamed, because the header contains the checksum of the data.
         const copy = pack
           ? dataset((await readDataset(paths.container, summary)) as NDArray)
           : await copyDataset(paths.container, summary);
@@ -76,7 +76,7 @@ function appendResult(
   return { ...result, packed: packed as PackPlace };
 }
 
-/** Positions that lie so close together that their elements can be read at once. */
+/** Groups positions that are close enough to be read together. */
 function partsOf(positions: readonly number[], span: number): number[][] {
   const parts: number[][] = [];
   for (const at of positions) {

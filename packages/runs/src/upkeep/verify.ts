@@ -1,5 +1,4 @@
-// Checks the files of a run against what its journal recorded.
-// Changes nothing, and computes nothing.
+// Checks the files of a run against its journal, without modifying them.
 
 import { join } from "node:path";
 import { isCompleteFile } from "@acme/hdf5";
