@@ -1,5 +1,4 @@
-// Gives the cells of a table's column their type. What is ambiguous is reported, never guessed in
-// silence. Reads no files.
+// Converts the cells of a table column to typed values, and warns whenever their type is ambiguous.
 import {
   convertText,
   findSameNumber,
@@ -34,9 +33,9 @@ export interface TableReader extends Omit<TableFile, "lines"> {
 }
 
 /**
- * One value for each row.
+ * Converts a column to one value per row.
  *
- * @throws TableError for a cell that is not of the stated type
+ * @throws TableError if a cell does not have the stated type
  */
 export function readColumn(
   column: ColumnPlace,
@@ -56,11 +55,12 @@ const writtenCells = ({ at }: ColumnPlace, { rows }: TableReader): string[] =>
 const hasDecimalComma = (cells: readonly string[], { hasCommas }: TableReader): boolean =>
   hasCommas && cells.some((cell) => cell.includes(","));
 
-/** The cells with a decimal point and without thousands separators; undefined unless all are numbers. */
+/** Normalizes cells to decimal points without thousands separators. Returns undefined unless all are numbers. */
 function numberCells(column: ColumnPlace, reader: TableReader): string[] | undefined {
   let cells = writtenCells(column, reader);
   if (hasDecimalComma(cells, reader)) cells = cells.map(withPoint);
-  // Without a decimal comma, `123 456` with an ordinary space may as well be a phone number.
+  // Without a decimal comma, `123 456` with an ordinary space could be a phone number, so it is not
+  // converted.
   else if (reader.hasCommas && cells.some((cell) => /[\u00a0\u202f\u2009\u2212'’]/.test(cell))) {
     cells = cells.map(withoutGrouping);
   }
@@ -69,7 +69,7 @@ function numberCells(column: ColumnPlace, reader: TableReader): string[] | undef
   return given.length > 0 && areNumbers ? cells : undefined;
 }
 
-/** The cells as `convertText` needs them for that type. */
+/** Returns a column's cells, normalized for `convertText` to parse as the given type. */
 function cellsFor(type: ValueType, column: ColumnPlace, reader: TableReader): string[] {
   const written = writtenCells(column, reader);
   if (type === "text" || type === "boolean") return written;
@@ -136,7 +136,10 @@ function javaScriptDoubt(column: ColumnPlace, reader: TableReader): string | und
   return no && `stays text, and the text ${no} is truthy in JavaScript; ${advice}`;
 }
 
-/** `None`, `True` and `False` have always arrived as text, and functions compare them as such. */
+/**
+ * Returns a warning about text that looks like a Python value. `None`, `True` and `False` are not
+ * converted, because existing functions compare them as strings.
+ */
 function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefined {
   const cells = writtenCells(column, reader);
   const keep = typeAdvice("text", column, reader);
@@ -154,7 +157,7 @@ function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefin
   return `has ${constant}, which arrives as the text '${constant}'; ${how}; ${keep}`;
 }
 
-/** Spreadsheets show the text `34` almost like the number, and imports often leave whole columns so. */
+/** Warns about numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
 function tellOfStoredText(column: ColumnPlace, reader: TableReader): void {
   const doubt = reader.isPython ? pythonDoubt(column, reader) : undefined;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
@@ -171,7 +174,7 @@ function tellOfStoredText(column: ColumnPlace, reader: TableReader): void {
   }
 }
 
-/** Where commas are decimal, `1.234` may be a whole number. */
+/** Warns that `1.234` may mean 1234 in a file that uses decimal commas. */
 function tellOfThousands(column: ColumnPlace, reader: TableReader): void {
   if (!reader.hasCommas) return;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
@@ -185,7 +188,7 @@ function tellOfThousands(column: ColumnPlace, reader: TableReader): void {
   tell(column, what, reader);
 }
 
-/** One typing error makes text of a column of numbers, and `"34" + 1` is `"341"`. */
+/** Warns if a mostly numeric column stays text. One typo can cause that, and `"34" + 1` is then `"341"`. */
 function tellOfText(column: ColumnPlace, reader: TableReader): void {
   const cellOf = ({ cells }: Line) => cells[column.at] as string;
   const given = reader.rows.filter((row) => !isMissingText(cellOf(row)));
@@ -201,7 +204,7 @@ function tellOfText(column: ColumnPlace, reader: TableReader): void {
   tell(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
 }
 
-/** A column has one type, but a parameter such as `max_features` takes both words and numbers. */
+/** Explains how to mix words and numbers, as `max_features` needs, given that a column has only one type. */
 function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
   if (advice !== "shell") return "";
   const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";

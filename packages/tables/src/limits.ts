@@ -3,13 +3,13 @@
 const MiB = 2 ** 20;
 
 export const tableLimits = Object.freeze({
-  /** Bytes of a table: its rows are held in memory, where they take some thirty times as much. */
+  /** Maximum file size. All rows are held in memory, where they take about thirty times as much. */
   fileBytes: 128 * MiB,
-  /** Bytes of one part of a workbook, such as a sheet, once it is unpacked. */
+  /** Maximum uncompressed size of one part of a workbook, such as a sheet. */
   unpackedBytes: 512 * MiB,
-  /** Bytes of such a part that are decoded at a time. */
+  /** Bytes of XML that are decoded at a time. */
   xmlChunkBytes: MiB,
-  /** Rows with values times columns with values of one sheet. */
+  /** Maximum size of a sheet, as non-empty rows times non-empty columns. */
   sheetCells: 20_000_000,
   /** Characters of a row in a warning. */
   rowChars: 60,

@@ -1,15 +1,15 @@
-// Numbers as spreadsheets write them in different countries: decimal commas, thousands separators and
-// typographic minus signs. Decides about single cells; read-table.ts decides about columns.
+// Recognizes numbers as spreadsheets write them in different countries, with decimal commas, thousands
+// separators and typographic minus signs.
 
 const grouped = /^[+-]?[1-9]\d{0,2}(?:[ \u00a0\u202f\u2009'’]\d{3})+(?:[.,]\d+)?$/;
 
-/** `−1 250.5` and `-1'250.5` as `-1250.5`; what is no such number as it is. */
+/** Converts `−1 250.5` and `-1'250.5` to `-1250.5`. Returns other text unchanged. */
 export function withoutGrouping(cell: string): string {
   const signed = cell.replace(/^\u2212(?=\d)/, "-");
   return grouped.test(signed) ? signed.replaceAll(/[^\d.,+-]/g, "") : signed;
 }
 
-/** `1.234,5` and `1 234,5` as `1234.5`; what is no such number as it is. */
+/** Converts `1.234,5` and `1 234,5` to `1234.5`. Returns other text unchanged. */
 export function withPoint(cell: string): string {
   const bare = withoutGrouping(cell);
   return /^[+-]?(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(bare)
@@ -17,7 +17,7 @@ export function withPoint(cell: string): string {
     : bare;
 }
 
-/** Groups of two are Indian: `12,34,567`. */
+/** Also matches Indian grouping, as in `12,34,567`. */
 const digits = String.raw`(?:\d*|[1-9]\d{0,2}(?:[\s'’.,]\d{2})*(?:[\s'’.,]\d{3})+)(?:[.,]\d+)?`;
 const sign = String.raw`[-+\u2212\u2013]?`;
 const unit = String.raw`(?:\s?[%\p{Sc}]\s?)?`;

@@ -1,5 +1,5 @@
-// Tables as people keep them, for maps over their rows: participants.tsv of BIDS, and what spreadsheets
-// save. Finds the header and names the columns; column-values.ts gives them types.
+// Implements `readTable`, which reads spreadsheets and files such as BIDS's participants.tsv as inputs for
+// a map. This file finds the header and names the columns; column-values.ts determines their types.
 
 import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
@@ -141,7 +141,7 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPla
   return places;
 }
 
-/** `sub-01` and `sub-02`, 3 and 17. */
+/** Whether two cells differ only in their digits, like `sub-01` and `sub-02`, or 3 and 17. */
 function isLike(name: string, value = ""): boolean {
   const shape = (text: string) => text.replaceAll(/\d+/g, "0");
   return /\d/.test(name) && shape(name) === shape(value);

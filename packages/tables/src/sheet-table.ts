@@ -1,19 +1,22 @@
-// Makes a table of the cells of a sheet: leaves out empty rows and columns, fills merged ranges, and
-// reports cells that have no usable value. Reads no files.
+// Converts a sheet's cells to a table: drops empty rows and columns, fills merged ranges, and reports cells
+// without a usable value.
 import type { ValueType } from "@acme/config";
 import { counted } from "@acme/runtime/text";
 import { tableLimits } from "./limits.js";
 import { TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { addressOf, type Sheet, type SheetCell } from "./workbook.js";
 
-/** The rows and columns that have values, by their numbers in the sheet, and the cells where they cross. */
+/** The numbers of a sheet's non-empty rows and columns, and their cells. */
 interface Grid {
   readonly rows: readonly number[];
   readonly columns: readonly number[];
   readonly cells: (SheetCell | undefined)[][];
 }
 
-/** @param file - for messages @throws TableError */
+/**
+ * @param file - the file's path, for messages
+ * @throws TableError
+ */
 export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
   if (sheet.doubt !== undefined) use.onWarning(`${file}: ${sheet.doubt}`);
   const grid = gridOf(sheet.cells.filter(hasValue), file);
@@ -58,7 +61,7 @@ function gridOf(given: readonly SheetCell[], file: string): Grid {
   return { rows, columns, cells };
 }
 
-/** The index of the first of the ascending numbers that is at least `least`. */
+/** Returns the index of the first number that is at least `least`, by binary search. */
 function firstFrom(numbers: readonly number[], least: number): number {
   let low = 0;
   let high = numbers.length;
@@ -70,7 +73,7 @@ function firstFrom(numbers: readonly number[], least: number): number {
   return low;
 }
 
-/** A merged range stores its value in its first cell alone, and shows it across all. */
+/** Copies the value of each merged range to all its cells. The workbook stores it only in the first. */
 function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: string): void {
   let filled = 0;
   for (const [first, last] of merges) {
@@ -94,7 +97,7 @@ function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: str
   }
 }
 
-/** The first column may have no name: R and pandas write row names there. */
+/** Throws if a column has values but no name. The first is exempt, because R and pandas write row names there. */
 function refuseNameless({ rows, cells }: Grid, file: string): void {
   const at = cells[0]?.indexOf(undefined, 1) ?? -1;
   const cell = at < 0 ? undefined : cells.find((row) => row[at] !== undefined)?.[at];
@@ -105,7 +108,7 @@ function refuseNameless({ rows, cells }: Grid, file: string): void {
   throw new TableError(file, rows[0], why);
 }
 
-/** Formulas without a result, and errors such as `#DIV/0!`: one message for each column and kind. */
+/** Reports formulas without a result and errors such as `#DIV/0!`, once per column and kind. */
 function reportMissingValues(grid: Grid, sheet: Sheet, file: string, use: TableUse): void {
   const names = new Map(grid.columns.map((column, at) => [column, grid.cells[0]?.[at]?.text]));
   const reported = new Set<string>();

@@ -1,5 +1,4 @@
-// What the readers of text files and of workbooks hand to read-table.ts, and the error that all throw.
-// Knows no file format.
+// The types that the text and workbook readers return to read-table.ts, and their common error.
 import type { ValueType } from "@acme/config";
 import { AcmeError } from "@acme/protocol";
 
@@ -27,15 +26,15 @@ export interface Line {
 /** The rows of a file that are not empty, the header first. */
 export interface TableFile {
   readonly lines: readonly Line[];
-  /** Values are separated by semicolons, so numbers may have a decimal comma. */
+  /** True if numbers may have a decimal comma, because values are separated by semicolons. */
   readonly hasCommas: boolean;
   /** By position: the type of each column whose cells are stored as text or as booleans. */
   readonly storedTypes: readonly (ValueType | undefined)[];
-  /** A spreadsheet may store numbers as text without anybody having meant it. */
+  /** True for a workbook, in which numbers may be stored as text by accident. */
   readonly isWorkbook?: boolean;
 }
 
-/** What a reader needs to know of its caller. */
+/** The callbacks that a table reader gets from its caller. */
 export interface TableUse {
   readonly onWarning: (message: string) => void;
   readonly usesColumn: (name: string) => boolean;

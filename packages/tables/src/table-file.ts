@@ -9,7 +9,10 @@ import { tableOfSheet } from "./sheet-table.js";
 import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { readSheet } from "./workbook.js";
 
-/** @param path - of a file, or `book.xlsx#Sheet` @throws TableError, ConfigError; errors of the file system */
+/**
+ * @param path - a file path, optionally with a sheet name as in `book.xlsx#Sheet`
+ * @throws TableError, ConfigError; errors of the file system
+ */
 export function readTableFile(path: string, use: TableUse): TableFile {
   const [, file = path, sheet] = (!existsSync(path) && /^(.+?\.xls[xm])#(.*)$/is.exec(path)) || [];
   if (statSync(file).size > tableLimits.fileBytes) {
@@ -27,7 +30,7 @@ export function readTableFile(path: string, use: TableUse): TableFile {
   return readText(bytes, path, use.onWarning);
 }
 
-/** By their first bytes. Read as text, they would give nonsense or an error about their encoding. */
+/** Signatures of unsupported formats, which would yield nonsense or an encoding error if read as text. */
 const otherFormats: readonly (readonly [RegExp, string])[] = [
   [
     /^\xd0\xcf.\xe0\xa1\xb1/s,
@@ -50,17 +53,17 @@ const hasValues = ({ cells }: Line): boolean => cells.some((cell) => cell !== ""
 function readText(bytes: Buffer, path: string, onWarning: (message: string) => void): TableFile {
   const { text, doubt } = decodeText(bytes, path);
   if (doubt !== undefined) onWarning(doubt);
-  // Excel reads such a first line, and does not show it.
+  // Excel treats a first line such as `sep=;` as a hidden declaration of the separator.
   const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
   const content = text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
   const separator = declared ?? separatorOf(content);
   const lines = parse(path, content, separator).filter(hasValues);
   const [header, ...rows] = lines;
   if (header && isResultsTable(header.cells)) {
-    // Line breaks inside its texts are as they were.
+    // Use the original text if possible, to preserve line breaks inside cells.
     return readResultsTable(path, declared === undefined ? text : content, separator);
   }
-  // R's write.table quotes the names, and writes none above the row names.
+  // R's write.table quotes the header, and omits the header cell for the row names.
   const isShifted = rows.every(({ cells }) => cells.length === (header?.cells.length ?? 0) + 1);
   if (header && rows.length > 0 && isShifted && separator === "\t" && content.startsWith('"')) {
     lines[0] = { ...header, cells: ["", ...header.cells] };
@@ -68,7 +71,7 @@ function readText(bytes: Buffer, path: string, onWarning: (message: string) => v
   return { lines, hasCommas: separator === ";", storedTypes: [] };
 }
 
-/** The table of a run: its escapes are undone, and quotes mark texts that look like something else. */
+/** Reads a run's results table. Undoes its formula escapes, and keeps quoted values as text. */
 function readResultsTable(path: string, text: string, separator: string): TableFile {
   const quotedColumns = new Set<number>();
   let hasBareText = false;
@@ -90,7 +93,7 @@ function readResultsTable(path: string, text: string, separator: string): TableF
 
 const quoted = /"(?:[^"]|"")*"/g;
 
-/** The header tells; a file of one column has none, unless its first line is a title. */
+/** Detects the separator from the header, or from the whole file if the first line has none, as a title would. */
 function separatorOf(text: string): string {
   const bare = text.replaceAll(quoted, "x").trim();
   const [header = ""] = bare.split("\n", 1);
@@ -102,7 +105,7 @@ function separatorOf(text: string): string {
   );
 }
 
-/** Where a cell stands, and whether it has quotes. */
+/** A cell's position, and whether it is quoted. */
 interface CellPlace {
   readonly quoting: boolean;
   readonly index: number;
@@ -120,12 +123,12 @@ function parse(
     const records = csv.parse(text, {
       delimiter,
       info: true,
-      // Tabs are blanks to it, and would be lost.
+      // csv-parse treats tabs as whitespace, so trimming would remove tab separators.
       trim: delimiter !== "\t",
       cast: (cell, place) => read(place.quoting ? cell : cell.trim(), place),
       skip_empty_lines: true,
       relax_column_count: true,
-      // Inches, and words in quotation marks, in files that never quote.
+      // Allow literal quotes, such as inch marks, inside unquoted cells.
       relax_quotes: true,
     }) as unknown as { info: { lines: number }; record: string[] }[];
     return records.map(({ info, record }) => {

@@ -1,5 +1,5 @@
-// Recognizes a last row that sums up the others, as people add below a table; it would become a call.
-// Only for a warning, since no rule can be certain. Reads no files.
+// Detects a final row of totals, which would otherwise silently become a call. This is a heuristic, so it
+// only leads to a warning.
 import type { Line } from "./table-cells.js";
 
 const totalWords = [
@@ -9,11 +9,11 @@ const totalWords = [
 ];
 const totalLabel = new RegExp(String.raw`^(?:${totalWords.join("|")})(?: ?\(.*\))? ?:?$`, "i");
 
-/** These are also ordinary values, such as the name of a method, so the numbers must agree. */
+/** Labels that may also be ordinary values, such as a method's name. They count only if the numbers add up. */
 const possibleLabel =
   /^(?:sum|all|overall|mean|average|avg|mittelwert|moyenne|ergebnis|total .*)? ?:?$/i;
 
-/** @param numbers - gives the columns as numbers, with NaN for other cells; rarely needed */
+/** @param numbers - returns the columns as numbers, with NaN for other cells; only called when needed */
 export function endsWithTotal(
   rows: readonly Line[],
   numbers: () => readonly (readonly number[])[],

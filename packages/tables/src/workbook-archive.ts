@@ -1,5 +1,5 @@
-// Opens the ZIP archive that a workbook is, and walks through the XML of its parts without building a
-// tree, which would take many times their size. Does not know what the elements mean.
+// Opens a workbook's ZIP archive and streams the XML of its parts. Building a tree would take many times
+// their size in memory.
 import { createRequire } from "node:module";
 import { tableLimits } from "./limits.js";
 import { TableError } from "./table-cells.js";
@@ -17,7 +17,11 @@ export interface XmlVisitor {
   text?(text: string): void;
 }
 
-/** Walks through the part with that path. @throws if it is missing, too large or malformed */
+/**
+ * Streams the part with this path to a visitor.
+ *
+ * @throws if the part is missing, too large or malformed
+ */
 export type PartReader = (part: string, visitor: XmlVisitor) => void;
 
 /** What we use of saxen, which has no type declarations. */
@@ -31,14 +35,14 @@ interface SaxParser {
 /** The parts of a workbook, by their paths. */
 export interface Archive {
   readonly read: PartReader;
-  /** Unpacked bytes; 0 if there is no such part. */
+  /** Returns a part's uncompressed size, or 0 if it does not exist. */
   readonly sizeOf: (part: string) => number;
 }
 
 /** Part names ignore case, and some Windows libraries write them with backslashes. */
 const keyOf = (part: string): string => part.replaceAll("\\", "/").toLowerCase();
 
-/** @param file - for messages */
+/** @param file - the file's path, for messages */
 export function openArchive(bytes: Uint8Array, file: string): Archive {
   const { unzipSync } = require("fflate") as typeof import("fflate");
   const sizes = new Map<string, number>();
@@ -94,7 +98,7 @@ function decodeAttributes(written: Attributes): Attributes {
 
 const entities: Attributes = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
-/** saxen's own decoder cuts characters above U+FFFF, which openpyxl writes as references. */
+/** Decodes XML entities. saxen's decoder truncates characters above U+FFFF, which openpyxl writes as references. */
 function decodeEntities(text: string): string {
   if (!text.includes("&")) return text;
   return text.replaceAll(/&(amp|lt|gt|quot|apos|#\d+|#x[\da-fA-F]+);/g, (_, name: string) => {

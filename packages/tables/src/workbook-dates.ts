@@ -1,10 +1,10 @@
-// A workbook stores dates, times and durations as numbers of days, and only the cell's format tells them
-// from other numbers. Turns them into ISO 8601 text without a time zone. Reads no files.
+// Converts a workbook's dates, times and durations to ISO 8601 text without a time zone. They are stored as
+// numbers of days, and only the cell's format distinguishes them from other numbers.
 
 /** What a number format shows. A date may have a time as well. */
 export type TimeKind = "date" | "time" | "duration";
 
-/** Formats that files name by number alone, as first and last id (ECMA-376 part 1, 18.8.30). */
+/** The id ranges of built-in formats, which files use without defining them (ECMA-376 part 1, 18.8.30). */
 const builtInFormats: readonly (readonly [number, number, TimeKind])[] = [
   [14, 17, "date"],
   [18, 21, "time"],
@@ -26,7 +26,7 @@ const builtInFormats: readonly (readonly [number, number, TimeKind])[] = [
 ];
 
 /**
- * @param code - of the format, if the file defines it
+ * @param code - the format string, if the file defines one
  * @returns undefined for formats of ordinary numbers
  */
 export function timeKindOf(id: number, code: string | undefined): TimeKind | undefined {
@@ -46,18 +46,19 @@ export function timeKindOf(id: number, code: string | undefined): TimeKind | und
 const dayMs = 86_400_000;
 
 /**
- * `2024-02-01`, `2024-02-01T14:30:05`, `09:15:00`, or `36:30:00` for a duration.
+ * Formats days as `2024-02-01`, `2024-02-01T14:30:05`, `09:15:00`, or `36:30:00` for a duration.
  *
- * @param is1904 - the workbook counts days from 1904, as Excel for Mac used to
+ * @param is1904 - whether the workbook counts days from 1904, as Excel for Mac used to
  * @returns undefined if the number is outside the calendar
  */
 export function timeText(days: number, kind: TimeKind, is1904: boolean): string | undefined {
-  // Most seconds have no exact binary fraction of a day, and spreadsheets show milliseconds at most.
+  // Round to milliseconds, the most that spreadsheets show, because fractions of a day are inexact in
+  // binary.
   const ms = Math.round(days * dayMs);
   if (kind === "duration" || (kind === "time" && ms < 0)) return clockText(ms);
-  // Times past midnight count on from day 1. A real date behind a time format is kept.
+  // A small day count is a time that has passed midnight. A large one is a real date, which is kept.
   if (kind === "time" && days < 366) return clockText(ms % dayMs);
-  // Day 0 of the 1900 system is no date.
+  // Day 0 of the 1900 system is a time without a date.
   if (!is1904 && ms >= 0 && ms < dayMs) return clockText(ms);
   // Excel counts a 29 February 1900, which did not exist.
   const start1900 = Date.UTC(1899, 11, days > 0 && days < 60 ? 31 : 30);
@@ -66,7 +67,7 @@ export function timeText(days: number, kind: TimeKind, is1904: boolean): string 
   return year >= 1 && year <= 9999 ? shortIsoText(date.toISOString()) : undefined;
 }
 
-/** ISO 8601 without `Z`, a zero fraction, or midnight after a date. */
+/** Shortens ISO 8601 text by dropping `Z`, a zero fraction, and a time of midnight after a date. */
 export const shortIsoText = (iso: string): string =>
   iso.replace(/(?:\.0+)?Z?$/, "").replace(/T00:00:00$|^T/, "");
 

@@ -1,5 +1,5 @@
-// Reads the cells of one sheet from the parts of an .xlsx workbook (ECMA-376). Keeps only cells that hold
-// something, so a far cell costs no more than a near one. sheet-table.ts makes a table of them.
+// Reads the cells of one sheet of an .xlsx workbook (ECMA-376). Only non-empty cells are kept, so a stray
+// cell far from the data costs little. sheet-table.ts converts the cells to a table.
 import { posix } from "node:path";
 import { TableError } from "./table-cells.js";
 import { type Attributes, openArchive, type PartReader } from "./workbook-archive.js";
@@ -27,8 +27,8 @@ export interface Sheet {
 }
 
 /**
- * @param file - for messages
- * @param name - of the sheet; default: the first visible one
+ * @param file - the file's path, for messages
+ * @param name - the sheet's name; defaults to the first visible sheet
  * @throws TableError
  */
 export function readSheet(bytes: Uint8Array, file: string, name: string | undefined): Sheet {
@@ -70,10 +70,10 @@ interface Workbook {
   readonly read: PartReader;
   readonly sheets: readonly SheetEntry[];
   readonly sharedTexts: readonly string[];
-  /** By the index of a cell's style. */
+  /** The kind of date or time that each cell style shows, by style index. */
   readonly timeKinds: readonly (TimeKind | undefined)[];
   readonly is1904: boolean;
-  /** Its writer asks the spreadsheet program to compute all formulas when it opens the file. */
+  /** True if the file asks the spreadsheet program to recalculate all formulas on opening. */
   readonly needsCalculation: boolean;
 }
 
@@ -109,7 +109,7 @@ interface Link {
   readonly part: string;
 }
 
-/** The parts that a part refers to; with `""`, those of the archive itself. */
+/** Returns the parts that `source` refers to. An empty `source` means the archive's root. */
 function linksOf(read: PartReader, source: string): Link[] {
   const { dir, base } = posix.parse(source);
   const links: Link[] = [];
@@ -118,7 +118,7 @@ function linksOf(read: PartReader, source: string): Link[] {
       if (element !== "Relationship") return;
       const { Id: id, Type: type = "", Target: target = "" } = attributes();
       const part = posix.resolve("/", dir, target.replaceAll("\\", "/")).slice(1);
-      // Strict and transitional workbooks differ only in the beginning of these addresses.
+      // Use only the last segment of the type URL, which is the same in strict and transitional workbooks.
       links.push({ id, type: posix.basename(type), part });
     },
   });
@@ -150,14 +150,14 @@ const unescapeText = (text: string): string =>
     String.fromCharCode(Number.parseInt(hex, 16)),
   );
 
-/** Collects the text of a cell or shared string: its value, or its runs without the phonetic hints. */
+/** Collects the text of a cell or shared string: its value, or its rich-text runs without phonetic hints. */
 class TextCollector {
   #text = "";
   #isInText = false;
   #isInHint = false;
 
   open(element: string): void {
-    // Some writers store a value before an inline text, which is what the cell shows.
+    // Some programs write both a value and an inline string. The cell shows the inline string.
     if (element === "is") this.#text = "";
     this.#isInText = element === "t" || element === "v";
     this.#isInHint ||= element === "rPh";
@@ -198,7 +198,7 @@ function readTimeKinds(read: PartReader, part: string | undefined): (TimeKind | 
   if (part === undefined) return [];
   const codes = new Map<number, string | undefined>();
   const formatIds: number[] = [];
-  // Named styles and conditional formats use the same elements in other lists.
+  // Track the enclosing list, because named styles and conditional formats use the same elements.
   let list = "";
   read(part, {
     open(element, attributes) {
@@ -211,7 +211,7 @@ function readTimeKinds(read: PartReader, part: string | undefined): (TimeKind | 
   return formatIds.map((id) => timeKindOf(id, codes.get(id)));
 }
 
-/** A cell as the file has it. */
+/** A cell as it is stored in the file. */
 interface StoredCell {
   readonly attributes: Attributes;
   hasFormula: boolean;
@@ -263,7 +263,8 @@ function readCells(book: Workbook, part: string): Sheet {
 }
 
 /**
- * XlsxWriter, which pandas prefers, stores 0 as the result of every formula.
+ * Marks formulas as uncomputed if all their results are 0, which is what XlsxWriter, pandas' preferred
+ * writer, stores.
  *
  * @param formulas - indexes into `cells`
  */
@@ -306,7 +307,7 @@ function placeOf(address: string): CellPlace {
   return { row: Number(row), column };
 }
 
-/** `B7` for row 7 of column 2. */
+/** Returns a cell's address, such as `B7` for row 7 of column 2. */
 export function addressOf({ row, column }: CellPlace): string {
   let letters = "";
   for (let rest = column; rest > 0; rest = Math.floor((rest - 1) / 26)) {
