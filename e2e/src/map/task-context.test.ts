@@ -123,7 +123,7 @@ test("a run in files leaves a log beside them; given lists are spread by their l
   expect(log).toMatch(/^ACME_size_\d{8}-\d{6}\.log$/);
   expect(readFileSync(join(outputDir, log as string), "utf8")).toContain("2 calls of size");
   expect(await pmap.compute({ ...quiet(), output: "memory" })).toEqual([4, 5]);
-  expect(() => ParallelMap.withInputs(4, size, [1, 2], [7, 8, 9])).toThrow("nothing has the 4");
+  expect(() => ParallelMap.withInputs(4, size, [1, 2], [7, 8, 9])).toThrow("no list has the 4");
 });
 
 test("a few calls tell what all will take", async () => {

@@ -337,5 +337,5 @@ export function validate(state: MapState): void {
 }
 
 function check(isTrue: boolean, problem: string): void {
-  if (!isTrue) throw new Error(`the state of a map contradicts itself: ${problem}`);
+  if (!isTrue) throw new Error(`the state of a map is inconsistent: ${problem}`);
 }

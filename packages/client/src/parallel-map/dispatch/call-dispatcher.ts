@@ -207,7 +207,7 @@ export class CallDispatcher {
     return watchEdits(scripts, {
       onWaiting: (text) => {
         this.#folder?.explain(text);
-        if (text === undefined) this.#printer.say("the edit was undone: calls go on");
+        if (text === undefined) this.#printer.say("the edit was undone: calls resume");
         else this.#printer.say(text, "WARNING");
       },
       onTimeUp: (path) => this.#stopForEdit(path),

@@ -46,7 +46,7 @@ test("lists of the length that is asked for are spread, all others go whole to e
 
 test("rejects nInputs if no list has that length, and reports all lengths", () => {
   expect(() => counted(4, [1, 2], [7, 8, 9])).toThrow(
-    "nothing has the 4 entries of nInputs: a has 2, b has 3",
+    "no list has the 4 entries of nInputs: a has 2, b has 3",
   );
 });
 

@@ -103,7 +103,7 @@ export function countedInputs(
   const lengths = [...all.lengths()];
   const isRight = lengths.includes(count) || lengths.every((length) => length === 1);
   if (!isRight) {
-    throw new ArgumentError(`nothing has the ${count} entries of nInputs: ${listed(all.columns)}`);
+    throw new ArgumentError(`no list has the ${count} entries of nInputs: ${listed(all.columns)}`);
   }
   const fits = (value: unknown) => isList(value) && (value as unknown[]).length === count;
   const reader = new InputReader(fn, args, fits);
