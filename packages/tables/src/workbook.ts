@@ -301,7 +301,7 @@ function contentOf(
 
 function placeOf(address: string): CellPlace {
   const [, letters, row] = /^\$?([A-Z]{1,3})\$?(\d{1,7})$/.exec(address.toUpperCase()) ?? [];
-  if (letters === undefined) throw new Error(`${JSON.stringify(address)} is no address of a cell`);
+  if (letters === undefined) throw new Error(`${JSON.stringify(address)} is not a cell address`);
   let column = 0;
   for (const letter of letters) column = column * 26 + letter.charCodeAt(0) - 64;
   return { row: Number(row), column };

@@ -80,7 +80,7 @@ const noHang = 1;
  * @throws Error if this system does not support that
  */
 async function loadLibc(): Promise<StartProgram> {
-  if (process.platform !== "linux") throw new Error("elsewhere node starts programs well");
+  if (process.platform !== "linux") throw new Error("posix_spawn is only used on Linux");
   const loaded = await import("koffi");
   const koffi = (loaded as unknown as { default?: typeof loaded }).default ?? loaded;
   const library = koffi.load(null);

@@ -74,7 +74,7 @@ function advice(value: unknown): string {
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";
   if (typeof value === "number")
     return "JSON cannot represent it. {name...} expands a list into arguments";
-  return 'give one, which may be empty: ""';
+  return 'pass a string, which may be empty: ""';
 }
 
 /** Describes the type of a value for an error message. */

@@ -300,7 +300,7 @@ class SlotProcess implements ObservedProcess {
         this.#isSpent = true;
         context.warn?.(
           "the Python process was replaced afterwards, because earlier calls had left much memory " +
-            "in use; global variables begin anew",
+            "in use; global variables are reset",
         );
       }
     }

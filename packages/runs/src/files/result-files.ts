@@ -304,7 +304,7 @@ export class ResultFiles {
     await removeFile(path);
     throw (
       failed.get(file) ??
-      writeError(path, 0, new Error("a file that is no result of this run had its name"))
+      writeError(path, 0, new Error("a damaged or unrelated file already had that name"))
     );
   }
 }

@@ -87,7 +87,7 @@ export class FileRecord {
     } catch (error) {
       throw new NoRunError(
         paths.files,
-        "is damaged: delete it to take the files as unchanged",
+        "is damaged: delete it to treat all input files as unchanged",
         error,
       );
     }

@@ -45,7 +45,7 @@ const textOf = (path: string): string => readTextNow(path) ?? "";
 function parsed(text: string): ObservedLine {
   const line = JSON.parse(text) as ObservedLine;
   if (Number.isSafeInteger(line.i) && isCount(line.revision)) return line;
-  throw new SyntaxError("the line names no call");
+  throw new SyntaxError("the line has no valid call number or revision");
 }
 
 function moved(line: ObservedLine, moveFrom: (cwd: string) => Move | undefined): ObservedLine {

@@ -106,7 +106,7 @@ function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyPr
     );
   const why = {
     size: `${statOf(path)?.size} bytes, ${bytes} were written`,
-    checksum: "its content has changed since",
+    checksum: "its content has changed since it was written",
     structure: "it is truncated or damaged",
   };
   return problem(kind, path, `${why[kind]}: delete it, and resume the run`);
