@@ -64,7 +64,7 @@ it("keeps text where a number would lose something, in the whole column", () => 
   ]);
 });
 
-it("what is missing is NaN among numbers, and null where n/a says so", () => {
+it("reads missing numbers as NaN, and n/a in a text column as null", () => {
   const table = "id\tage\tsex\tsite\nsub-01\tn/a\tn/a\tNA\nsub-02\t3\tF\t\nsub-03\t\tM\tx\n";
   expect(rows(table)).toEqual([
     { id: "sub-01", age: Number.NaN, sex: null, site: "NA" },
@@ -73,7 +73,7 @@ it("what is missing is NaN among numbers, and null where n/a says so", () => {
   ]);
 });
 
-it("programs get texts as they are written, with the point that they read", () => {
+it("keeps cells as text with the texts option, but normalizes decimal commas", () => {
   const table = "id;age;mass\n007;n/a;1.234,50\n8;3,50;7\n";
   expect(rows(table, { texts: true })).toEqual([
     { id: "007", age: "n/a", mass: "1234.50" },
@@ -81,7 +81,7 @@ it("programs get texts as they are written, with the point that they read", () =
   ]);
 });
 
-it("tells of what can be read in two ways", () => {
+it("warns about ambiguous values and encodings", () => {
   const told = (content: string | Buffer) => read(content).warnings;
   expect(told("id,age\na,34\nb,35\nc,34y\n")).toEqual([
     't.csv: age stays text, though most of it is numbers: line 4 says "34y"',

@@ -21,7 +21,7 @@ const ways = [
   { way: "node", startProgram: startByNode },
 ];
 
-it("does not leave it to node where the C library can do it", async () => {
+it("uses the C library on Linux, and Node elsewhere", async () => {
   expect((await programStarter()) === startByNode).toBe(process.platform !== "linux");
 });
 
@@ -52,7 +52,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
   };
   const shell = (line: string, more?: Partial<ProgramStart>) => run("sh", ["-c", line], more);
 
-  it("gives words, variables, folder and input as they are", async () => {
+  it("passes arguments, environment, working directory and stdin unchanged", async () => {
     const folder = temporaryFolder();
     const env = { PATH: process.env.PATH, ODD: "a=b\nc 'é", GONE: undefined };
     const line = 'pwd; printf "%s|" "$ODD" "$GONE-" "$@"; cat';
@@ -67,7 +67,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     );
   });
 
-  it("tells exit codes and signals", async () => {
+  it("reports exit codes and signals", async () => {
     expect(await shell("echo out; echo err >&2; exit 200")).toMatchObject({
       output: "out\n",
       errors: "err\n",
@@ -80,7 +80,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     });
   });
 
-  it("tells the end of one that has closed its streams before, or left them to others", async () => {
+  it("detects the exit of a program whose streams close early or stay open", async () => {
     expect(await shell("exec >&- 2>&-; sleep 0.3; exit 4")).toMatchObject({ exitCode: 4 });
     // The helper keeps the streams open until the test removes this folder.
     const hold = temporaryFolder();
@@ -104,7 +104,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     expect((await run("./plain", ["x"], { folder })).output).toBe("./plain x\n");
   });
 
-  it("says what the system says if one cannot be started", async () => {
+  it("reports the system's error code if a program cannot be started", async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, "closed"), "#!/bin/sh\n");
     script(join(folder, "lost"), "#!/no/such/interpreter\n");
@@ -120,7 +120,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     expect(await code("echo", ["x".repeat(1_000_000)])).toBe("E2BIG");
   });
 
-  it("leaves no signal ignored, nothing open, and a group of its own", async () => {
+  it("starts a new process group without ignored signals or leaked descriptors", async () => {
     // node itself ignores SIGPIPE, which would let `yes` complain.
     expect((await shell("yes | head -n 1")).errors).toBe("");
     if (process.platform !== "linux") return;

@@ -49,7 +49,7 @@ it.each([
   expect(words(word, ...inputs)).toEqual(expected);
 });
 
-it("refuses braces that stand for nothing, where the command is written", () => {
+it("rejects malformed placeholders and NUL characters when parsing", () => {
   for (const word of ["{", "}", "{}", "{print $1}", "{0", "0}", "{a b}", "{-1}"]) {
     expect(() => readTemplate(word), word).toThrow(/literal brace/);
   }
@@ -57,7 +57,7 @@ it("refuses braces that stand for nothing, where the command is written", () => 
   expect(() => readTemplate("a\0b")).toThrow(/NUL/);
 });
 
-it("refuses inputs that are not there, or have no text", () => {
+it("rejects inputs that are missing or cannot be converted to text", () => {
   expect(() => words("{1}", "a")).toThrow("{1} asks for input 1, but there are 1");
   expect(() => words("{name}", "a")).toThrow("no input has a field of that name");
   expect(() => words("{toString}", {})).toThrow("no input has a field of that name");
@@ -70,7 +70,7 @@ it("refuses inputs that are not there, or have no text", () => {
   expect(() => fillText(readTemplate("{0}"), [() => 1])).toThrow("type function");
 });
 
-it("refuses values of which a text would lose something", () => {
+it("rejects values that would lose data when converted to text", () => {
   const circle: unknown[] = [];
   circle.push(circle);
   const wrong: [unknown, string][] = [
@@ -97,7 +97,7 @@ it("knows how many inputs are needed", () => {
   expect(needed("run_{taskId}", "{seed}")).toBe(0);
 });
 
-it("fills in what is known of the call, where no input says otherwise", () => {
+it("fills built-in placeholders unless an input has a field of that name", () => {
   const facts = { taskId: 7, seed: 11, seed31: 5, attempt: 2, outputDir: undefined };
   const filled = (word: string, ...inputs: unknown[]) =>
     fillWords(readTemplate(word), inputs, facts);

@@ -48,7 +48,7 @@ test("the key of a task gives its number and the seed of its map", () => {
   expect(placeOfKey(run.replace("0b", "0c")).runSeed).not.toBe(placeOfKey(run).runSeed);
 });
 
-test("calls that overlap are told of themselves, also after they have waited", async () => {
+test("concurrent calls each see their own context, even after an await", async () => {
   const told = async () => {
     const before = getTaskContext().taskId;
     await new Promise((done) => setTimeout(done, 20 - before));
@@ -59,12 +59,12 @@ test("calls that overlap are told of themselves, also after they have waited", a
   expect(all).toEqual([3, 4, 5].map((i) => [i, i, seedOf(7, i), "/out", 1]));
 });
 
-test("outside of a map a function is told what a first call would be", () => {
+test("outside a map, a function gets the context of a first call", () => {
   expect(getTaskContext()).toMatchObject({ taskId: 0, seed: 0, attempt: 1, outputDir: undefined });
   expect(getTaskContext().signal.aborted).toBe(false);
 });
 
-test("what a call returns in answer to its time limit is no result", async () => {
+test("a value returned after the time limit is discarded", async () => {
   const fn = async () => {
     const { signal } = getTaskContext();
     await new Promise((done) => signal.addEventListener("abort", done));
@@ -76,7 +76,7 @@ test("what a call returns in answer to its time limit is no result", async () =>
   expect(decodeError(report.failures[0]!.error)).toMatchObject({ code: "CALL_TIMEOUT" });
 });
 
-test("a call's log is a file of its own, bounded, with its end for the report", async () => {
+test("each call has a size-limited log file, whose end is kept for the report", async () => {
   const logs = join(temporaryFolder(), "logs");
   const call = callOf(2, { logs, isShown: true });
   call.run(() => {
@@ -95,7 +95,7 @@ test("a call's log is a file of its own, bounded, with its end for the report", 
   expect(call.shownLog.length).toBe(callLimits.logShownChars);
 });
 
-test("a failed call tells what it wrote last, the others what they wrote", async () => {
+test("the report has each call's output, and the log tail of a failed call", async () => {
   const calls = { ownCount: 1, arguments: [{ from: "own", at: 0 } as const] };
   const fn = (x: number) => {
     getTaskContext().log(`began ${x}`);

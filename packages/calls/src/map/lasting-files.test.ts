@@ -52,7 +52,7 @@ test("a cached file counts for a pair that has its subject in any place", () => 
   expect(call(["cid", "eve", "ann"], "cid.txt", "eve.txt").reads).toContain("ann.txt");
 });
 
-test("a hit of a cache that the call's own values do not explain makes its files count for all", () => {
+test("an unexplained cache hit makes all later calls depend on the cached files", () => {
   const files = new LastingFiles("/p7");
   const call = (subject: string, hits: number, ...opened: string[]) => {
     const reads = opened.map((name) => read(name));

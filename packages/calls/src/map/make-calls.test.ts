@@ -34,7 +34,7 @@ test("each call has its own value, its own failure and its own time", async () =
   expect(report.durationsMs).toHaveLength(3);
 });
 
-test("a value that cannot be sent is the failure of its own call", async () => {
+test("a result that cannot be serialized fails only its own call", async () => {
   const values = [{ a: [1] }, new WeakMap(), new Map([["k", 1]]), undefined];
   const report = await run((at: number) => values[at], [0, 1, 2, 3]);
   expect(messages(report)).toEqual([expect.stringMatching(/^1: .*weak collection/)]);
@@ -57,7 +57,7 @@ test("generators are collected as for any task", async () => {
   expect(report.values).toEqual([[5, 6]]);
 });
 
-test("a loop without end is interrupted, a promise without end is left", async () => {
+test("the time limit ends infinite loops and promises that never settle", async () => {
   const stuck = (how: string): unknown => {
     if (how === "loop") for (;;);
     if (how === "promise") return new Promise(() => {});
@@ -72,7 +72,7 @@ test("a loop without end is interrupted, a promise without end is left", async (
   expect(decodeError(report.failures[0]!.error)).toMatchObject({ code: "CALL_TIMEOUT" });
 });
 
-test("a task of which calls failed fails itself, and tells the same", async () => {
+test("a task with failed calls throws an error that carries its report", async () => {
   const picky = (x: number) => {
     if (x < 5) throw new RangeError(`${x} is too little`);
     return x;
@@ -126,7 +126,7 @@ function runInto(store: ResultStore, fn: (x: number) => unknown) {
   return runEach({ fn: fn as never, calls: layout }, { attempt: 1, rows }, [], store);
 }
 
-test("results that are made safe together are told when they are, or how they failed", async () => {
+test("results that are flushed together each get their own outcome", async () => {
   const store = new TwoByTwo();
   const report = await runInto(store, (x) => {
     if (x === 1) throw new RangeError("one");
@@ -137,7 +137,7 @@ test("results that are made safe together are told when they are, or how they fa
   expect(messages(report).sort()).toEqual(["1: one", "2: no room"]);
 });
 
-test("a call that waits for nothing makes few promises, which are dear where calls are told apart", async () => {
+test("a synchronous call creates few promises, which async hooks make expensive", async () => {
   const payload = mkdtempSync(join(tmpdir(), "acme-promises-"));
   const origin = { runId: "run", codeHash: "code", fsync: true, seed: 0 };
   const job = {
@@ -166,7 +166,7 @@ class Elsewhere extends AcmeError {
   readonly code = "RESCHEDULE";
 }
 
-test("a task that ends early has its results made safe all the same", async () => {
+test("a task that ends early still flushes its finished results", async () => {
   const store = new TwoByTwo();
   const running = runInto(store, (x) => {
     if (x === 1) throw new Elsewhere("elsewhere");

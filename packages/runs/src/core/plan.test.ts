@@ -90,7 +90,7 @@ test("a module that one call imported counts for all", () => {
   expect(outdatedIn(run)).toEqual({ "atlas changed": [0, 1, 2] });
 });
 
-test("files that calls write are no dependencies, and vanished ones only warn", () => {
+test("files that calls write are not dependencies, and deleted inputs only warn", () => {
   const run = finished((one) => ({
     process: "first",
     lasting: one.readsOf("atlas"),
@@ -119,7 +119,7 @@ test("a cache that one call wrote passes changes on to the calls that read it", 
   expect(outdatedIn(run)).toEqual({ "cache changed": [1, 2] });
 });
 
-test("a call's own file that changes while it runs is an edit, unless the others' do too", () => {
+test("a file that changes during its call is an edit, unless most calls' files do", () => {
   const changing = (changes: (input: string) => boolean) =>
     finished((one, input) => {
       const named = one.readsOf(`${input}.dat`);

@@ -23,7 +23,7 @@ test.each<[ResultShape, RegExp]>([
   expect(() => resultLayout(shape, "float64")).toThrow(reason);
 });
 
-test("a result fits in rank and in every dimension, Infinity takes any", () => {
+test("a result must match the rank and every dimension except Infinity", () => {
   const layout = resultLayout([null, 3, Infinity], "float64");
   expect(fitsSlot(layout, [3, 0])).toBe(true);
   expect(fitsSlot(layout, [3, 100])).toBe(true);
@@ -31,7 +31,7 @@ test("a result fits in rank and in every dimension, Infinity takes any", () => {
   expect(fitsSlot(layout, [3])).toBe(false);
 });
 
-test("types of elements by numpy's names, numbers only", () => {
+test("resultDtype accepts only NumPy's numeric type names", () => {
   expect(resultDtype("float")).toBe("float64");
   expect(resultDtype("<i4")).toBe("int32");
   expect(() => resultDtype("str")).toThrow("is text");

@@ -56,12 +56,12 @@ test.each<[string, unknown]>([
   ["a ragged matrix among outputs", [[[1, 2], [3]], 5]],
   ["text with a NUL character", "a\0b"],
   ["half a surrogate pair among texts", ["a", "\ud800"]],
-])("%s is nothing for HDF5", (_, value) => {
+])("%s cannot be stored in HDF5", (_, value) => {
   expect(resultArrays(value, free)).toBeUndefined();
   expect(stacked([null], value)).toBeUndefined();
 });
 
-test("a list of mixed values is nothing for HDF5", () => {
+test("a list of mixed values cannot be stored in HDF5", () => {
   expect(resultArrays([1, "a"], free)).toBeUndefined();
 });
 
@@ -86,7 +86,7 @@ test("a list that only fits the slot as a whole fills it", () => {
   expect(stacked([2, null, 2], rows)?.map(({ shape }) => shape)).toEqual([[2, 2]]);
 });
 
-test("a wrong shape is told with call, expectation and fact", () => {
+test("a shape error names the call, the expected shape and the actual shape", () => {
   expect(() => stacked([null, 7], new Float64Array(5))).toThrow(
     /result of call 7 has shape \[5\], but resultShape asks for \[7\]/,
   );
@@ -101,12 +101,12 @@ test("the first output is converted, others stay", () => {
   expect(() => stacked([null], "text")).toThrow(/call 7/);
 });
 
-test("an array that contradicts itself is an error, not kept as something else", () => {
+test("an array whose shape does not match its data is an error", () => {
   const wrong = { data: new Float64Array(3), shape: [2, 2] };
   expect(() => resultArrays(wrong, free)).toThrow(/call 7 cannot be stored.*\[2,2\]/s);
 });
 
-test("a number that resultDtype cannot hold is told in terms of maps", () => {
+test("a conversion error names the call and the map option to change", () => {
   const rules = { index: 3, layout: null, dtype: "int16" };
   expect(() => resultArrays([1, 2.5], rules)).toThrow(
     /call 3 .* element 1 \(2.5\) .* from float64 to int16; .*resultDtype/,
@@ -137,7 +137,7 @@ test.each<[string, unknown, string]>([
     ],
     "float64",
   ],
-])("flat or not, a result has its place and its own type: %s", (_, value, dtype) => {
+])("flat and nested results fit resultShape and keep their type: %s", (_, value, dtype) => {
   const rules = { index: 7, dtype: null };
   for (const shape of [
     [null, 2, 3],

@@ -32,7 +32,7 @@ test.each([
   expect(stack).toEqual({ data: Float64Array.from(expected), shape: sizes, dtype: "float64" });
 });
 
-test("shorter results are padded with NaN, and their lengths are told", () => {
+test("shorter results are padded with NaN, and their lengths are reported", () => {
   const layout = resultLayout([2, Infinity, null], "float64");
   const stack = stackValues(layout, [matrix(1, 2, 1), matrix(2, 2, 3), undefined]);
   expect(stack.shape).toEqual([2, 3, 3]);
@@ -43,7 +43,7 @@ test("shorter results are padded with NaN, and their lengths are told", () => {
   ]);
 });
 
-test("a call without a result is 0 where numbers have no NaN; other outputs are beside", () => {
+test("a missing integer result is 0, and other outputs are returned separately", () => {
   const int = (x: number) => ({ data: Int32Array.of(x), shape: [], dtype: "int32" as const });
   const stack = stackValues(resultLayout([null], "int32"), [[int(4), int(5)], undefined]);
   expect(stack.data).toEqual(Int32Array.of(4, 0));
@@ -71,12 +71,12 @@ test("large arrays are put together in pieces, each result read for its part onl
   expect(asked.reduce((sum, length) => sum + length, 0)).toBe(bytes);
 });
 
-test("no calls at all are an empty array", () => {
+test("stacking zero calls returns an empty array", () => {
   const stack = stackValues(resultLayout([3, null], "float32"), []);
   expect(stack).toEqual({ data: new Float32Array(0), shape: [3, 0], dtype: "float32" });
 });
 
-test("results of several types make an array that has room for all", () => {
+test("results of different types are converted to a common type", () => {
   const layout = resultLayout([2, null], null);
   const made = (data: Float32Array | Int16Array | Uint8Array) =>
     resultArrays(data, { index: 0, layout, dtype: null });
@@ -107,7 +107,7 @@ test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end",
   ]);
 });
 
-test("large results in files are named as ranges, unless they are padded", () => {
+test("large results in files are yielded as file ranges, unless they are padded", () => {
   const length = 2 ** 18;
   const inMemory = (count: number) =>
     elementsOf({ data: new Uint8Array(count).fill(7), shape: [count], dtype: "uint8" });

@@ -51,7 +51,7 @@ it("is taken from a job only if that job has ended, or has been silent", async (
   expect(await heartbeatOf(folder)).toEqual({ owner: 2, beat: null });
 });
 
-it("is never taken from a process of this machine that is no job and still exists", async () => {
+it("is never taken from a live local process outside a batch job", async () => {
   await fallSilent(await claim(undefined));
   await expect(claim("1_1")).rejects.toMatchObject({ code: "RUN_IN_USE" });
 });
@@ -74,14 +74,14 @@ it("keeps what a displaced owner writes out of the journal", async () => {
   expect(lines.map((line) => JSON.parse(line).session)).toEqual([1, 2]);
 });
 
-it("tells a folder that was moved from one that was taken over", async () => {
+it("reports a moved folder as gone, not as taken over", async () => {
   const token = await claim("1_0");
   renameSync(folder, `${folder}-moved`);
   folder = `${folder}-moved`;
   expect(token.check()).toBe("gone");
 });
 
-it("does not take the token of a new run in the same place for its own", async () => {
+it("does not mistake the token in a recreated folder for its own", async () => {
   const old = await claim(undefined);
   rmSync(folder, { recursive: true });
   mkdirSync(folder);
@@ -92,7 +92,7 @@ it("does not take the token of a new run in the same place for its own", async (
   await expect(claim(undefined)).rejects.toMatchObject({ code: "RUN_IN_USE" });
 });
 
-it("goes by the heartbeat of an owner in another PID namespace, whose process it cannot see", async () => {
+it("relies on the heartbeat of an owner in another PID namespace", async () => {
   const first = await claim(undefined);
   const path = join(folder, "owner-1.json");
   // No process of Linux has this id.

@@ -30,13 +30,13 @@ it("says which folder cannot be made and why", async () => {
   }
 });
 
-it("ends where a system has no place for new folders", async () => {
+it("fails on a file system that does not allow new folders", async () => {
   await expect(makeRunFolder("/proc/nowhere/run")).rejects.toMatchObject({
     code: "OUTPUT_FOLDER",
   });
 });
 
-it("makes file names of function names", () => {
+it("converts function names to file names", () => {
   expect(fileNameOf({ name: "" })).toBe("anonymous");
   expect(fileNameOf({ name: "bound a/b" })).toBe("bound_a_b-ea694576");
   expect(fileNameOf({ name: "-rf" })).toBe("_rf-686c39ac");
