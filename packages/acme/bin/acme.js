@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-// Kept in git so that package managers can link the command before the first build.
+// Starts the `acme` command. Kept in git so that package managers can link it before the first build.
 
-// Batch systems send it before a job ends. Node would open its debugger, through which everybody on
-// this machine could run code as this user: so this comes before all that takes time to load.
+// Batch systems send SIGUSR1 before a job ends. By default Node then opens its debugger, which lets anyone
+// on this machine run code as this user. So install the handler before the slow imports.
 process.on("SIGUSR1", () => {});
 process.stdout.on("error", ({ code, message }) => {
-  // As in `acme list | head -1`: nobody reads the rest.
+  // The reader has closed the pipe, as in `acme list | head -1`.
   if (code === "EPIPE") process.exit();
   process.stderr.write(
     `acme: standard output cannot be written, so it is incomplete: ${message}\n`,

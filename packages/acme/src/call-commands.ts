@@ -1,12 +1,11 @@
-// Does what `acme log` and `acme debug` say, and words how the call has ended.
-// Signals and the exit of the process are the business of cli.ts.
+// Implements `acme log` and `acme debug`, and reports the outcome of the call.
 import { resolve } from "node:path";
 import { type CallOutcome, debugCall, readCallLog } from "@acme/client";
 import type { DebugFlags, LogFlags } from "./call-options.js";
 
 const tell = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
-/** The output and the error go to standard output. @throws NoRunError, ArgumentError */
+/** Prints a call's log and error to stdout. @throws NoRunError, ArgumentError */
 export async function logCommand(folder: string, call: number, flags: LogFlags): Promise<void> {
   let last = "";
   const onOutput = (text: string) => {
@@ -32,8 +31,10 @@ function outcomeText({ state, host, attempt = 1 }: CallOutcome, hasPrinted: bool
 }
 
 /**
- * @param handOverTerminal - is called before another process gets the terminal; its signal ends that process
- * @returns the exit code
+ * Runs one call again in this terminal, and returns the exit code.
+ *
+ * @param handOverTerminal - called before a child process takes over the terminal; returns a signal that
+ *   stops the child
  * @throws NoRunError, OtherUsersRunError, ArgumentError, FunctionShipError
  */
 export async function debugCommand(
@@ -42,7 +43,7 @@ export async function debugCommand(
   flags: DebugFlags,
   handOverTerminal: () => AbortSignal,
 ): Promise<number> {
-  // The call is made in the working directory of its run.
+  // Resolve a relative path now, because the call executes in the run's working directory.
   const python = flags.python?.includes("/") ? resolve(flags.python) : flags.python;
   const options = { ...flags, python, tell, handOverTerminal };
   const { state, text } = await debugCall(folder, call, options);

@@ -1,5 +1,4 @@
-// The command line of `acme log` and `acme debug`, which are about one call of a run.
-// What they do is told from outside.
+// Defines the arguments and options of `acme log` and `acme debug`.
 import { type Command, InvalidArgumentError } from "commander";
 
 export interface LogFlags {

@@ -1,5 +1,5 @@
-// Cancels what nobody will use: jobs whose cluster is gone, or all of one cluster. Says before what it
-// would do, and after what it did; asks unless told not to.
+// Implements `acme jobs clean`, which cancels orphaned jobs or all jobs of one cluster. It lists the jobs
+// first and, unless `--yes` is given, asks for confirmation.
 
 import { createInterface } from "node:readline/promises";
 import { cancelJobs } from "@acme/jobqueue";
@@ -8,15 +8,16 @@ import { counted } from "@acme/runtime/text";
 import { jobsText, type ListedJobs, listedJobs } from "./jobs.js";
 
 interface CleanOptions {
-  /** All of this one; default: those of clusters that are gone. */
+  /** The cluster whose jobs to cancel. If undefined, all orphaned jobs are cancelled. */
   readonly cluster: string | undefined;
-  /** Do not ask. */
+  /** Whether to skip the confirmation. */
   readonly isSure: boolean;
   readonly tell: (text: string) => void;
 }
 
 /**
- * @returns whether nothing is left to do
+ * Cancels the selected jobs. Returns false if the user did not confirm.
+ *
  * @throws UsageError for a cluster without jobs; NoQueueError, CommandError, BatchOutputError
  */
 export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promise<boolean> {

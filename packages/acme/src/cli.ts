@@ -1,5 +1,5 @@
-// The command `acme`. What it tells people goes to stderr; stdout has only what shells and programs
-// read. The only file of this package that may use signals and process exit.
+// The entry point of the `acme` command. Messages for people go to stderr, and output for shells and
+// programs to stdout. No other file of this package may handle signals or exit the process.
 // Each action imports its own code, so that a command does not wait for the others to load.
 
 import { createRequire } from "node:module";
@@ -18,7 +18,7 @@ function give({ lines, exitCode }: MapOutcome): void {
 /** The signals that end a command, besides Ctrl-C. */
 const endingSignals = new Set<NodeJS.Signals>(["SIGTERM", "SIGHUP"]);
 
-/** Also while inputs are read and results are printed, when no map listens. */
+/** Ignores SIGHUP under `nohup`. A map's own handler does not cover reading inputs or printing results. */
 async function heedNohup(): Promise<void> {
   const { isUnderNohup } = await import("@acme/runtime");
   if (!isUnderNohup()) return;
@@ -34,7 +34,10 @@ function stoppedBySignals(): AbortController {
   return stop;
 }
 
-/** Ctrl-C reaches a process that shares the terminal by itself, and a debugger in it goes on afterwards. */
+/**
+ * Returns a signal for stopping a child process that shares the terminal. Ctrl-C does not abort the signal,
+ * because the child receives Ctrl-C directly and its debugger may want to continue.
+ */
 function handOverTerminal(): AbortSignal {
   const { isatty } = process.getBuiltinModule("node:tty");
   const stop = new AbortController();
@@ -116,7 +119,7 @@ const actions: Actions = {
     const { serve } = await import("./serve/serve.js");
     const { signal } = stoppedBySignals();
     await serve({ fd, version, signal });
-    // Waiting for a run, or for the first workers, cannot be cancelled in any other way.
+    // Exiting is the only way to cancel a wait for a run or for the first workers.
     process.exit();
   },
 
@@ -169,12 +172,12 @@ const { version } = require("@acme/acme/package.json") as { version: string };
 try {
   await program(actions, version).parseAsync();
 } catch (error) {
-  // Help that was asked for ends with 0.
+  // Commander also throws for `--help`, with exit code 0.
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
   else await reportError(error);
 }
 
-/** Rethrows programming errors. */
+/** Prints an expected error and sets the exit code. Rethrows programming errors. */
 async function reportError(error: unknown): Promise<void> {
   const { isAcmeError } = await import("@acme/protocol");
   if (isAcmeError(error)) {

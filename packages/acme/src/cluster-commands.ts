@@ -18,7 +18,8 @@ const tell = (text: string): void => void process.stderr.write(text);
 export async function envCommand(name: string): Promise<void> {
   const cluster = openRunningCluster(name);
   process.stdout.write(exportLines(pythonEnvironment(cluster)));
-  // Dask's clients would try for half a minute, and say nothing of the cluster. It may be starting.
+  // Warn if the scheduler is down, because a Dask client would retry for 30 s and fail without naming the
+  // cluster. This is not an error, since the scheduler may still be starting.
   const { state } = await lookAtCluster(name);
   if (state === "stale") tell(`acme: ${nobodyAnswers(cluster).message}\n`);
 }
@@ -67,7 +68,7 @@ export async function connectCommand(
 ): Promise<void> {
   const localName = as ?? name;
   for (const one of [name, localName]) checkClusterName(one);
-  // It loads execa, which would slow down the start of the other commands here.
+  // Imported lazily, because loading execa would slow down the other commands in this file.
   const { openTunnel } = await import("./tunnel.js");
   const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
   tell(
@@ -77,7 +78,7 @@ export async function connectCommand(
       (tunnel.httpPort === null ? "" : `Browser:    ${commandText("acme")} status ${localName}\n`) +
       "Press Ctrl-C to close the tunnel.\n",
   );
-  // The tunnel ends on this machine, for all of its users.
+  // Every user of this machine can connect to the local end of the tunnel.
   const warning = plaintextWarning(tunnel.address);
   if (warning !== undefined) tell(`WARNING: ${warning}\n`);
   const code = await tunnel.ended;

@@ -1,5 +1,5 @@
-// All clusters of this user, and which of them have a scheduler that answers. Changes nothing:
-// what a killed scheduler left is told about, not removed.
+// Lists the user's clusters and checks whether their schedulers respond. Files left by a killed scheduler
+// are reported but not removed.
 
 import { defaultClusterName, listClusters } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
@@ -8,13 +8,13 @@ import { NoSchedulerError } from "./errors.js";
 import { answers, elsewhere, openRunningCluster, type RunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
 
-/** One line of the list. */
+/** One row of `acme list`. */
 export interface ListedCluster {
   name: string;
-  /** `stale`: its contact file is there, but nobody answers. */
+  /** A cluster is `stale` if its contact file exists but the scheduler does not respond. */
   state: "alive" | "stale" | "no scheduler" | "elsewhere" | "unusable";
   address: string | null;
-  /** What is wrong, or where it is. */
+  /** The scheduler's host or process, or a description of the problem. */
   note: string;
 }
 
@@ -22,7 +22,7 @@ export function listedClusters(): Promise<ListedCluster[]> {
   return Promise.all(listClusters().map(lookAtCluster));
 }
 
-/** @param name - of a cluster that has a directory */
+/** Checks the state of a cluster, whose directory must exist. */
 export async function lookAtCluster(name: string): Promise<ListedCluster> {
   let cluster: RunningCluster;
   try {
@@ -40,9 +40,10 @@ export async function lookAtCluster(name: string): Promise<ListedCluster> {
 }
 
 /**
- * The cluster that is meant where none is named. That of a map has a generated name, which nobody knows.
+ * Chooses a cluster when the user names none: the default cluster, or else the only running one. The
+ * fallback is for a map's cluster, whose generated name the user does not know.
  *
- * @throws NoSchedulerError if others are running, but it is not clear that one of them is meant
+ * @throws NoSchedulerError if other clusters are running but the choice is ambiguous
  */
 export async function unnamedCluster(command: string): Promise<string> {
   const clusters = await listedClusters();
@@ -51,7 +52,7 @@ export async function unnamedCluster(command: string): Promise<string> {
   const isDown = usual === undefined || usual.state === "stale" || usual.state === "no scheduler";
   const [first] = running;
   if (!isDown || first === undefined) return defaultClusterName;
-  // A script may be waiting for its default cluster, and must not take another one for it.
+  // Fall back only if there is no default cluster, since a script may be waiting for it to start.
   if (usual === undefined && running.length === 1) return first;
   throw new NoSchedulerError(
     defaultClusterName,
@@ -60,6 +61,6 @@ export async function unnamedCluster(command: string): Promise<string> {
   );
 }
 
-/** As columns. */
+/** Formats the output of `acme list`. */
 export const listText = (clusters: readonly ListedCluster[]): string =>
   linesText(clusters.map(({ name, state, address, note }) => [name, state, address ?? "-", note]));

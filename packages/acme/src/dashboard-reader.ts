@@ -1,5 +1,5 @@
-// Asks the dashboard of a scheduler for its numbers. The token goes to a scheduler that has proved to be the
-// cluster's own, nowhere else. Must not know what the numbers mean.
+// Fetches JSON from a scheduler's dashboard. The token is sent only after the scheduler has proved that it
+// belongs to the cluster.
 
 import { hostname } from "node:os";
 import { type Dashboard, dashboardOf, tunnelTo } from "@acme/credentials/dashboard-link";
@@ -11,7 +11,7 @@ import { answers, elsewhere, nobodyAnswers, type RunningCluster } from "./runnin
 export class DashboardReader {
   readonly dashboard: Dashboard;
   readonly #name: string;
-  /** Opens the pages of this scheduler, and of none that has its port after it. */
+  /** Valid only for this scheduler, not for a later one on the same port. */
   readonly #cookie: string;
 
   private constructor(dashboard: Dashboard, name: string, cookie: string) {
@@ -20,7 +20,12 @@ export class DashboardReader {
     this.#cookie = cookie;
   }
 
-  /** @throws NoSchedulerError if nobody answers, StatusError if HTTP is off or elsewhere */
+  /**
+   * Logs in to the dashboard.
+   *
+   * @throws NoSchedulerError if the scheduler does not respond
+   * @throws StatusError if the dashboard is disabled or only reachable on another machine
+   */
   static async open(cluster: RunningCluster): Promise<DashboardReader> {
     const dashboard = await reachDashboard(cluster);
     const { name } = cluster.directory;
@@ -57,16 +62,16 @@ const refusal = async (answer: Response): Promise<StatusError> =>
   new StatusError(`${new URL(answer.url).origin} refuses: ${(await answer.text()).trim()}`);
 
 /**
- * The dashboard of a scheduler that has proved to be the cluster's own, on this machine.
+ * Returns the dashboard, after checking that it is on this machine and that its scheduler is authentic.
  *
- * @throws as {@link DashboardReader.open}
+ * @throws the same errors as {@link DashboardReader.open}
  */
 async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
   const { directory, contact } = cluster;
   const { name, token } = directory;
   const dashboard = dashboardOf(contact, token);
   if (elsewhere(contact) !== null && dashboard !== null) throw seenFrom(name, dashboard);
-  // Its port may belong to somebody else by now, who must not get the token.
+  // Another process may have taken over the port, and must not receive the token.
   if (!(await answers(cluster))) throw nobodyAnswers(cluster);
   if (dashboard === null) {
     throw new StatusError(`The scheduler of ${name} serves no HTTP (--no-dashboard).`);

@@ -1,5 +1,4 @@
-// What can go wrong in the command beyond what other packages say; `code` is what programs look at,
-// the message tells people what to do.
+// The error classes of the `acme` command. Programs check `code`; the message tells the user what to do.
 
 import { AcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
@@ -15,26 +14,26 @@ export class NoSchedulerError extends AcmeError {
   }
 }
 
-/** The scheduler's HTTP server did not tell its status. */
+/** The status could not be fetched from the scheduler's HTTP server. */
 export class StatusError extends AcmeError {
   readonly code = "STATUS_FAILED";
 }
 
-/** ssh failed, or what came through it is no cluster. */
+/** ssh failed, or did not return a valid cluster directory. */
 export class TunnelError extends AcmeError {
   readonly code = "TUNNEL_FAILED";
 }
 
-/** The words of a map make no sense. */
+/** The command-line arguments of a map are invalid. */
 export class MapUsageError extends AcmeError {
   readonly code = "MAP_USAGE";
 }
 
-/** The function of a run, or a module that it needs, is not what it was when the run began. */
+/** A run's function, or a module that it imports, was edited after the run started. */
 export class FunctionEditedError extends AcmeError {
   readonly code = "FUNCTION_EDITED";
 
-  /** @param run - its folder, and its name if that is needed, as words of the command */
+  /** @param run - the command-line arguments that select the run: its folder and, if needed, its name */
   constructor(run: string, name: string, file: string, cause: unknown) {
     const change = `--function FILE#${name} --accept-new-code`;
     super(
@@ -46,7 +45,7 @@ export class FunctionEditedError extends AcmeError {
   }
 }
 
-/** No batch system that could tell about jobs is on this machine. */
+/** This machine has no batch system whose jobs acme can list. */
 export class NoQueueError extends AcmeError {
   readonly code = "NO_QUEUE";
 

@@ -1,6 +1,5 @@
-// The front door for programs: all that they import, under one name. Holds nothing of its own;
-// importing it loads neither the command nor code of schedulers and workers. Names are listed one by one,
-// so that what a package exports for its neighbours does not become public by accident.
+// The public API, re-exported from the other packages. Importing it does not load the command, scheduler or
+// worker. Names are listed one by one, so that internal exports do not become public by accident.
 export {
   Backend,
   BackendClosedError,
@@ -16,7 +15,8 @@ export {
   UnknownLauncherError,
   WorldSizeError,
 } from "@acme/backend";
-// Internals that earlier versions exported. They keep working. Editors only heed a mark on the name itself.
+// Internals that earlier versions exported keep working. Each has its own deprecation tag, because editors
+// ignore a tag on the whole export statement.
 export {
   AcmeError,
   ArgumentError,

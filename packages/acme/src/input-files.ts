@@ -1,5 +1,5 @@
-// The files that `acme map` is told about: those that `--files` matches, and the content of lists.
-// What their text means is decided in map-inputs.ts.
+// File access for the inputs of `acme map`: expands `--files` patterns and reads files that list values.
+// map-inputs.ts parses their content.
 
 import { existsSync, statSync } from "node:fs";
 import { isAbsolute } from "node:path";
@@ -10,8 +10,8 @@ import { MapUsageError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 
 /**
- * The files and folders that patterns match, sorted, each once. A name that exists is no pattern,
- * whatever characters it has: the shell may have expanded it already.
+ * Returns the files and folders that match the patterns, sorted and without duplicates. An existing path is
+ * taken literally even if it contains wildcards, because the shell may have expanded it already.
  *
  * @throws MapUsageError for a pattern that matches nothing
  */
@@ -32,7 +32,7 @@ function glob(pattern: string): string[] {
   const onlyDirectories = pattern.endsWith("/");
   const how = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
   const names = tinyglobby().globSync(pattern, { ...how, onlyDirectories });
-  // As a shell would give them, so that quoting a pattern does not change the inputs.
+  // Spell the paths as a shell would, so that quoting a pattern does not change the inputs.
   const start = pattern.startsWith("./") ? "./" : "";
   return names.map((name) => start + (onlyDirectories ? name : name.replace(/\/$/, "")));
 }
@@ -56,7 +56,7 @@ const tooLarge = (path: string): MapUsageError =>
       "have: split it, or give calls the names of files to read with --files",
   );
 
-/** Errors of ours say themselves what to do. */
+/** Wraps a read error in a usage error. An acme error keeps its message, which already has advice. */
 export function unreadable(error: unknown, path: string, advice = ""): Error {
   const { message } = error as Error;
   const text = isAcmeError(error) ? message : `${path} cannot be read: ${message}${advice}`;

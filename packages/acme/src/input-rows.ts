@@ -1,5 +1,5 @@
-// The forms of `--input` that give one call per row: tables, sheets of a workbook, and JSON Lines.
-// Also names the files that look like tables but are passed by name, as earlier releases did.
+// Reads the forms of `--input` that produce one call per row: tables, workbook sheets and JSON Lines.
+// Also has advice for table-like files that are passed as file names, as in earlier releases.
 import { existsSync } from "node:fs";
 import { readTable, readTableForPython, usesColumn } from "@acme/client";
 import type { ValueType } from "@acme/config";
@@ -10,7 +10,7 @@ import { commandLimits } from "./limits.js";
 
 /** How the rows of one input are read. */
 export interface RowRules extends ValueRules {
-  /** From `--type`: by the name or position of an input, or the name of a column. */
+  /** The types from `--type`, keyed by input name, input position or column name. */
   readonly types?: Readonly<Record<string, ValueType>> | undefined;
   /** The function or program that gets the rows; without it, all columns count as used. */
   readonly fn?: object | undefined;
@@ -20,7 +20,7 @@ export const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(t
 
 const jsonLines = /^(.+\.(?:jsonl|ndjson))#rows$/i;
 
-/** `book.xlsx#Sheet` or `rows.jsonl#rows`, unless a file has that very name. */
+/** Whether the text has the form `book.xlsx#Sheet` or `rows.jsonl#rows` and is not itself a file name. */
 function isPartOfFile(text: string): boolean {
   const [, file, part = ""] = /^(.+?\.xls[xm])#(.*)$/i.exec(text) ?? jsonLines.exec(text) ?? [];
   if (file === undefined || existsSync(text)) return false;
@@ -59,12 +59,12 @@ function tableRows(path: string, rules: RowRules): readonly object[] {
   if (first === undefined) {
     throw new MapUsageError(`${path} has a header but no rows`);
   }
-  // Asking is what makes a name known.
+  // Looking up a column registers it as a valid name for `--type`.
   for (const column of Object.keys(first)) rules.typeOf(column);
   return rows;
 }
 
-/** Each line is typed like an entry of a JSON list. */
+/** Reads a JSON Lines file. Each line is converted like an entry of a JSON list. */
 function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
   const entries: unknown[] = [];
   let line = 0;
@@ -81,7 +81,7 @@ function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
   return jsonValues(entries, rules);
 }
 
-/** For an existing file that holds rows but is passed by its name: how to get the rows. */
+/** Returns advice on how to read the rows of a table-like file, or undefined for other files. */
 export function adviceForRows(file: string): string | undefined {
   if (/\.(?:jsonl|ndjson)$/i.test(file)) return `${file}#rows gives its rows`;
   if (/\.xlsm$/i.test(file)) return `${file}#SHEET gives the rows of the sheet with that name`;

@@ -1,5 +1,5 @@
-// Gives typed words and JSON their types. A program gets the text as written; a function gets a number
-// only where the values still differ afterwards. Reads no files.
+// Converts command-line words and JSON to typed values. A program receives the text as written. A function
+// receives numbers, unless that would make two different inputs equal, such as `1.1` and `1.10`.
 import {
   convertText,
   findSameNumber,
@@ -17,15 +17,15 @@ import { commandLimits } from "./limits.js";
 
 /** How the values of one input are read. */
 export interface ValueRules {
-  /** They are words of a program. */
+  /** Whether the values stay text, because they are command-line arguments of a program. */
   readonly keepsTexts: boolean;
-  /** They are arguments of a Python function, for which `1.0` is a float and `1` an int. */
+  /** Whether the values go to a Python function, for which `1.0` is a float and `1` an int. */
   readonly isPython?: boolean | undefined;
-  /** What `--type` calls this input: its name, or its position. */
+  /** The name or position by which `--type` refers to this input. */
   readonly name: string;
   /** The type that the user stated for an input, a column or a field. */
   readonly typeOf: (name: string) => ValueType | undefined;
-  /** Gets what could be read in two ways. */
+  /** Receives warnings about ambiguous values. */
   readonly warn: (message: string) => void;
 }
 
@@ -65,7 +65,10 @@ function warnOfFalse(words: readonly string[], { name, warn }: ValueRules): void
   warn(`${no} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`);
 }
 
-/** These words have always arrived as text, and functions compare them as such, so they only get a warning. */
+/**
+ * Warns about words that look like Python literals. They are not converted, because existing functions rely
+ * on receiving them as text.
+ */
 function warnOfPythonValues(words: readonly string[], { name, warn }: ValueRules): void {
   const orText = `; --type ${name}=text keeps the text`;
   const constant = words.find(looksLikePythonConstant);
@@ -127,11 +130,11 @@ const stringsAndNumbers =
   /"[^"\\]*(?:\\.[^"\\]*)*"|NaN|-?Infinity|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
 /**
- * Parses JSON, also with `NaN` and `Infinity` as Python writes them. Numbers keep their digits until
- * {@link jsonValue} or {@link jsonValues} gives them a type.
+ * Parses JSON, including `NaN` and `Infinity` as Python writes them. Numbers keep their digits until
+ * {@link jsonValue} or {@link jsonValues} converts them.
  *
- * @param file - its name, if it is the content of one
- * @param onlyLine - the number of the line, if it is one line of that file
+ * @param file - the file that the JSON came from, for error messages
+ * @param onlyLine - the line number, if the JSON is a single line of that file
  * @throws MapUsageError
  */
 export function parseJson(
@@ -163,7 +166,7 @@ export function parseJson(
   }
 }
 
-/** Values are typed, compared and sent by recursive functions, which would overflow the stack. */
+/** Rejects JSON so deep that converting, comparing or sending it would overflow the stack. */
 function refuseDeepNesting(
   json: string,
   levels: number,
@@ -190,7 +193,7 @@ function refuseDeepNesting(
 const isLongId = (value: unknown): value is RawNumber =>
   isRaw(value) && isLongInteger(value.rawJSON);
 
-/** One parsed value. Numbers inside the JSON that a program gets stay marked, and so unquoted. */
+/** Converts one parsed value. For a program, nested numbers stay raw so that they are written unquoted. */
 export function jsonValue(
   value: unknown,
   rules: Pick<ValueRules, "keepsTexts" | "isPython">,
@@ -211,7 +214,7 @@ export function jsonValue(
   return Object.fromEntries(fields);
 }
 
-/** The entries of a parsed list, one per call. Each field of objects is typed like a table's column. */
+/** Converts a parsed list, with one entry per call. Object fields are converted like table columns. */
 export function jsonValues(list: readonly unknown[], rules: ValueRules): readonly unknown[] {
   if (rules.keepsTexts || !list.every((entry) => isObject(entry) && !isRaw(entry))) {
     return jsonColumn(list, rules);

@@ -1,5 +1,4 @@
-// The jobs of this user's clusters in the queue, and whether somebody is still there to whom they
-// belong. Changes nothing.
+// Implements `acme jobs`: lists the user's batch jobs and checks whether their clusters are still running.
 
 import { dirname, resolve } from "node:path";
 import { type LiveRun, liveRuns, type UnendedRun, unendedRuns } from "@acme/client";
@@ -11,16 +10,16 @@ import { NoQueueError } from "./errors.js";
 import { openRunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
 
-/** One line of the list. */
+/** One row of `acme jobs`. */
 export interface ListedJobs extends QueuedJobs {
   /**
-   * `gone`: its directory is not there, or nobody answers at its address. `unknown`: its scheduler
-   * listens where this machine cannot look, or it was started with another `ACME_HOME`.
+   * The state of the cluster that owns the jobs. It is `gone` if its directory is missing or its scheduler
+   * does not respond, and `unknown` if it cannot be checked from this machine or uses another `ACME_HOME`.
    */
   readonly owner: "alive" | "gone" | "unknown";
   /** Where the owner is, or what is wrong. */
   readonly note: string;
-  /** Of the run that the jobs work for; null if there is none, or it is not known. */
+  /** The folder of the run that the jobs work for. Null if there is no run or it is unknown. */
   readonly folder: string | null;
 }
 
@@ -41,10 +40,10 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   return listed;
 }
 
-/** Jobs that join a scheduler which somebody else has started have a suffix after its cluster's name. */
+/** Returns the name of the cluster directory. Jobs that join an existing scheduler add a suffix to it. */
 const directoryOf = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
 
-/** This `ACME_HOME` knows only its own clusters, so it cannot tell that one of another is gone. */
+/** Changes the owner from `gone` to `unknown` if the jobs may belong to a cluster in another `ACME_HOME`. */
 async function doubtAbout(job: QueuedJobs): Promise<Partial<ListedJobs>> {
   const unknown = (note: string) => ({ owner: "unknown", note }) as const;
   let home: string | null;
@@ -61,7 +60,7 @@ async function doubtAbout(job: QueuedJobs): Promise<Partial<ListedJobs>> {
   return isOwn ? {} : unknown(`started with ACME_HOME=${home}`);
 }
 
-/** A cluster, and the process that has its scheduler. */
+/** A cluster, and the process that runs its scheduler. */
 type OwningCluster = ListedCluster & Partial<Pick<Contact, "host" | "pid">>;
 
 function processOf(name: string): Partial<Pick<Contact, "host" | "pid">> {
@@ -69,13 +68,13 @@ function processOf(name: string): Partial<Pick<Contact, "host" | "pid">> {
     const { host, pid } = openRunningCluster(name).contact;
     return { host, pid };
   } catch (error) {
-    // The state of the cluster says what is wrong with it.
+    // The cluster's `state` already reports the problem.
     if (isAcmeError(error)) return {};
     throw error;
   }
 }
 
-/** What is known of those to whom jobs may belong. */
+/** The clusters and runs that jobs may belong to. */
 export interface Owners {
   readonly clusters: readonly OwningCluster[];
   readonly attached: readonly LiveRun[];
@@ -83,13 +82,13 @@ export interface Owners {
 }
 
 export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJobs[] {
-  // A coordinator's job also tells of a run that was detached with another ACME_HOME.
+  // A coordinator job proves that a detached run exists, even one with another ACME_HOME.
   const coordinated = jobs
     .filter((job) => job.isCoordinator)
     .map(({ cluster }) => ({ cluster, folder: null }));
   const detached = [...owners.detached, ...coordinated];
   return jobs.map((job): ListedJobs => {
-    // Such a run has no scheduler while all its jobs wait in the queue.
+    // Check detached runs first, because they have no scheduler while all their jobs are queued.
     const run = detached.find(({ cluster }) => job.cluster.startsWith(cluster));
     if (run !== undefined) {
       const role = job.isCoordinator ? "coordinator" : "workers";
@@ -101,10 +100,11 @@ export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJ
   });
 }
 
-/** Null also where the cluster may serve runs in several folders. */
+/** Returns the folder of the run that uses a cluster, or null if there is none or more than one. */
 function folderOf({ address, host, pid }: OwningCluster, { attached }: Owners): string | null {
   const onIt = attached.filter(({ scheduler }) => scheduler !== null && scheduler === address);
-  // A run names its scheduler only once it has a worker, and never those of its larger jobs.
+  // Also match by process: a run records its scheduler only once it has a worker, and never records the
+  // separate schedulers of its larger jobs.
   const ofProcess = attached.filter((run) => run.host === host && run.pid === pid);
   const waiting = ofProcess.filter(({ scheduler }) => scheduler === null);
   const candidates = [onIt, waiting, ofProcess].find((runs) => runs.length > 0) ?? [];
@@ -120,7 +120,7 @@ function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" |
   return { owner: isGone ? "gone" : "unknown", note };
 }
 
-/** As columns, with a line of titles. */
+/** Formats the output of `acme jobs`. */
 export function jobsText(jobs: readonly ListedJobs[], nowMs = Date.now()): string {
   const rows = jobs.map(({ name, state, reason, nodes, startMs, cluster, owner, note, folder }) => [
     name,
@@ -134,7 +134,7 @@ export function jobsText(jobs: readonly ListedJobs[], nowMs = Date.now()): strin
   return linesText([["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER", "RUN"], ...rows]);
 }
 
-/** `14:03:20 (in 5 min)`, with the day if it is another one. */
+/** Formats a time as `14:03:20 (in 5 min)`, with the date unless it is today. */
 export function timeText(ms: number, nowMs: number): string {
   const [date, time] = localTime(ms);
   const today = localTime(nowMs)[0];

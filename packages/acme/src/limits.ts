@@ -1,57 +1,59 @@
-// Every bound of the command by name.
-// Bounds of connections belong to the package that makes them.
+// The size limits, intervals and timeouts of the `acme` command.
 const KiB = 2 ** 10;
 
 export const commandLimits = Object.freeze({
-  /** Values of one range or list, and bytes of a file with a list: they are held in memory. */
+  /** The maximum length of a range or list, and size of a list file. Both are held in memory. */
   listValues: 10_000_000,
   listBytes: 256 * 2 ** 20,
-  /** Levels of lists and objects in JSON inputs. */
+  /** The maximum nesting depth of JSON inputs. */
   jsonDepth: 1_000,
-  /** The same for Python, whose messages have 512 levels, of which an object takes two. */
+  /** The maximum depth for Python. Its messages allow 512 levels, and each object uses two. */
   pythonJsonDepth: 250,
-  /** Calls that combinations of inputs may make: they are held in memory too. */
+  /** The maximum number of combinations for `--grid`, which are held in memory. */
   gridCalls: 1_000_000,
-  /** Failed calls, and files that are not whole, that are listed. */
+  /** How many failed calls and damaged files are listed. */
   failuresShown: 5,
   problemsShown: 20,
-  /** Values of an input that are listed, and characters of each. */
+  /** How many values of an input are listed, and how many characters of each. */
   inputsShown: 8,
   inputChars: 60,
-  /** Characters that a column of texts keeps in a terminal which is too narrow. */
+  /** The minimum width of a text column in a narrow terminal. */
   narrowColumnChars: 14,
-  /** Of the first line of an error. */
+  /** How many characters of an error's first line are shown. */
   errorChars: 200,
-  /** For a scheduler to answer whether it runs. */
+  /** The timeout for checking that a scheduler is running. */
   aliveTimeoutMs: 5_000,
-  /** For its status over HTTP. */
+  /** The timeout for fetching a scheduler's status over HTTP. */
   statusTimeoutMs: 5_000,
-  /** Functions that a status in words lists. */
+  /** How many functions `acme status` lists. */
   functionsShown: 10,
-  /** Rows of each table of `acme top`, pause between two looks, and how long a cluster may be away meanwhile. */
+  /** The maximum number of rows in each table of `acme top`. */
   topRows: 50,
-  /** Failed calls that it names for each kind of error, and characters of inputs that it shows at least. */
+  /**
+   * The other limits of `acme top`: failed calls listed per kind of error, the minimum width of their
+   * inputs, the refresh interval, and how long to wait for an unreachable cluster.
+   */
   topFailedCalls: 3,
   topInputChars: 20,
   topMs: 1_000,
   topAwayMs: 60_000,
-  /** `acme serve` tells the progress of a map this often, and looks this often whether its parent lives. */
+  /** How often `acme serve` reports a map's progress, and checks that its parent process is alive. */
   servedProgressMs: 200,
   parentMs: 1_000,
-  /** It looks at a run that it waits for this often, in at most this share of the time. */
+  /** How often `acme serve` polls a run, and the largest fraction of its time that polling may take. */
   servedLookMs: 2_000,
   servedLookShare: 0.1,
-  /** Bytes of a pickle in one of its lines, and of the values after which a request for several ends. */
+  /** The maximum pickle bytes per line of `acme serve`, and the size at which it ends a batch of values. */
   servedPieceBytes: 768 * KiB,
   servedValuesBytes: 16 * 2 ** 20,
-  /** What ssh may send of a remote cluster directory. */
+  /** The maximum size of a remote cluster directory that is read through ssh. */
   remoteBytes: 512 * KiB,
-  /** Ports tried for one end of a tunnel, since another program may take one in between. */
+  /** How many ports to try for a tunnel, since another program may take a free port before ssh does. */
   portTries: 5,
-  /** For ssh to end by itself before it is killed. */
+  /** How long ssh has to exit before it is killed. */
   sshCloseMs: 2_000,
-  /** A connection without a sign of life: ssh asks this often, and gives up after three. */
+  /** The interval of ssh's keep-alive messages. It disconnects after three go unanswered. */
   sshAliveS: 15,
-  /** A folder without a socket, older than this, is no session's that is just beginning. */
+  /** The age after which an ssh control folder without a socket counts as abandoned. */
   sshFolderAgeMs: 60_000,
 });

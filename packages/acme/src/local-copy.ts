@@ -1,5 +1,5 @@
-// The directory of a remote cluster on this machine, for as long as its tunnel is open. It looks
-// like that of any cluster, so that all programs find it by name. Knows no ssh.
+// Keeps a local copy of a remote cluster's directory while its tunnel is open. The copy looks like any
+// other cluster directory, so programs can connect by name.
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -20,10 +20,10 @@ interface LocalEnds {
   readonly httpPort: number | null;
 }
 
-/** Stands in directories that go with a tunnel, and tells whose. */
+/** The file that marks a directory as a local copy and records the process that owns the tunnel. */
 const markFile = "tunnel.json";
 
-/** @throws UsageError if the name belongs to something else; call {@link clearName} before */
+/** Creates the local copy. Call {@link clearName} first. @throws UsageError if the name is taken */
 export function makeLocalCopy(
   name: string,
   remote: RemoteCluster,
@@ -49,7 +49,7 @@ export function removeLocalCopy({ folder }: ClusterDirectory): void {
 }
 
 /**
- * Makes sure that a copy can be called so. What a tunnel that was killed left is removed.
+ * Checks that a name is free for a local copy, and removes a copy left behind by a killed tunnel.
  *
  * @throws UsageError if a cluster or another tunnel has the name
  */

@@ -14,15 +14,15 @@ import { commandLimits } from "./limits.js";
 /** One `--input`, `--files` or `--share`, in the order in which they were given. */
 export interface GivenInput {
   readonly text: string;
-  /** One value for all calls. */
+  /** Whether all calls receive the same value. */
   readonly isShared: boolean;
-  /** The further words of `--files`; undefined for the other two. */
+  /** The second and later patterns of `--files`. Undefined for `--input` and `--share`. */
   readonly morePatterns?: readonly string[];
 }
 
 /** How inputs are read. */
 interface ReadingRules extends Omit<RowRules, "name" | "typeOf"> {
-  /** There is a call for every combination of values; default: one for each place in the lists. */
+  /** Whether there is a call for every combination of values. By default the lists are zipped. */
   readonly isGrid?: boolean | undefined;
 }
 
@@ -60,8 +60,8 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
 }
 
 /**
- * How many of a call's last arguments stand for names, which a Python function gets as keyword
- * arguments: the named inputs, and the row of a table that comes right before them.
+ * Counts the trailing arguments that a Python function receives as keyword arguments: the object of named
+ * inputs, and a table row directly before it.
  */
 export function countNamedArguments(given: readonly GivenInput[]): number {
   const inputs = given.map(({ text, isShared, morePatterns }) => {
@@ -73,7 +73,7 @@ export function countNamedArguments(given: readonly GivenInput[]): number {
   return Number(hasNames) + Number(endsWithRow);
 }
 
-/** `rate=1.nii` is the name of a file if there is one, and else the input `rate`. */
+/** Splits `name=value`, unless the whole text names an existing file, such as `rate=1.nii`. */
 function nameAndValue(
   text: string,
   isShared: boolean,
@@ -85,7 +85,7 @@ function nameAndValue(
   return isFile ? [undefined, text] : [name, value];
 }
 
-/** The lines of `"$(ls …)"`; undefined unless each is the name of a file. */
+/** Splits the output of `"$(ls …)"` into lines. Returns undefined unless all are existing files. */
 function existingNames(text: string): string[] | undefined {
   const lines = text.trim().split(/\r?\n/);
   return lines.every((line) => existsSync(line)) ? lines : undefined;
@@ -100,7 +100,7 @@ function refuseUnknownTypes(stated: readonly string[], known: ReadonlySet<string
   );
 }
 
-/** For each list its values, one per call. @throws MapUsageError */
+/** Zips or combines the lists into columns with one value per call. @throws MapUsageError */
 function columnsOf(
   inputs: readonly { readonly text: string; readonly list: List }[],
   isGrid = false,
@@ -128,8 +128,8 @@ function columnsOf(
 }
 
 /**
- * The values that calls get one each: `0:21`, `0:1:0.25`, `a, b, c`, `[1,2]`, `values.json`,
- * `participants.tsv`, `@lines.txt`.
+ * Parses an `--input` into one value per call. Examples: `0:21`, `0:1:0.25`, `a, b, c`, `[1,2]`,
+ * `values.json`, `participants.tsv`, `@lines.txt`.
  */
 function readList(text: string, rules: RowRules): List {
   const names = /[,\n]/.test(text) ? existingNames(text) : undefined;
@@ -148,7 +148,7 @@ function readList(text: string, rules: RowRules): List {
   if (text === "") {
     throw new MapUsageError('an --input is empty; if an empty text is meant, write [""]');
   }
-  // Lines are what "$(ls)" gives; a comma at the end begins no other value.
+  // Split at newlines too, for "$(ls)". Ignore a trailing comma.
   const words = text.replace(/,$/, "").split(/\s*,\s*|\n/);
   const hint = words.length === 1 ? hintFor(text) : undefined;
   if (hint !== undefined) rules.warn(`--input ${text} makes one call, with that ${hint}`);
@@ -159,7 +159,7 @@ function readList(text: string, rules: RowRules): List {
   );
 }
 
-/** `1-3,7`, `0-20:2` or `1-99%4`, as sbatch takes them. Months such as `2024-01` are no rising range. */
+/** Recognizes sbatch's array syntax: `1-3,7`, `0-20:2`, `1-99%4`. A range must ascend, unlike `2024-01`. */
 function isArrayIndices(text: string): boolean {
   const parts = text
     .replace(/%\d+$/, "")
@@ -179,7 +179,7 @@ function arrayIndicesText(text: string, words: readonly string[]): string {
   );
 }
 
-/** For a single value that was probably meant as several. */
+/** Returns a hint if a single value was probably meant as a list. */
 function hintFor(text: string): string | undefined {
   const [, first, last] = /^(\d+)\s*(?:-|\.\.)\s*(\d+)$/.exec(text) ?? [];
   if (Number(first) < Number(last)) {
@@ -216,7 +216,7 @@ const tooMany = (who: string, what: string): MapUsageError =>
 const isJsonFile = (text: string): boolean => /.\.json$/i.test(text);
 const isDataFile = (text: string): boolean => isTable(text) || isJsonFile(text);
 
-/** Counts in whole multiples of the last decimal place: sums of fractions would drift. */
+/** Expands `first:end:step`. Counts in scaled integers, because adding fractions accumulates errors. */
 function readRange(text: string, rules: ValueRules): List {
   const words = text.split(":");
   if (words.length > 3 || !words.every((word) => /^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(word))) {
@@ -266,7 +266,7 @@ function listIn(list: unknown, where: string, rules: ValueRules): List {
   );
 }
 
-/** A value that all calls get: JSON, a text, or what is in a file. */
+/** Parses a `--share` value: JSON, text, or the content of a file. */
 function readShared(text: string, rules: ValueRules): unknown {
   const word = text.trim();
   const isStated = rules.typeOf(rules.name) !== undefined;

@@ -1,8 +1,7 @@
-// Reads the words of `acme map` that are no inputs: the shape of the results, and a program's line.
-// Looks at the text alone.
+// Parses two arguments of `acme map`: the result shape and a program's command line.
 import { MapUsageError } from "./errors.js";
 
-/** `28,28,_`: null where calls are stacked, Infinity for `inf`. @throws MapUsageError */
+/** Parses a shape such as `28,28,_`. `_` becomes null and `inf` Infinity. @throws MapUsageError */
 export function readShape(text: string): (number | null)[] {
   return text.split(",").map((word) => {
     const size = word.trim();
@@ -17,10 +16,10 @@ export function readShape(text: string): (number | null)[] {
 }
 
 /**
- * The words of a program's line: split at spaces, but for quotes and backslashes. Nothing else means
- * anything, since no shell reads them.
+ * Splits a command line at whitespace, respecting quotes and backslashes. No other shell syntax is
+ * interpreted.
  *
- * @throws MapUsageError for a quote that does not end
+ * @throws MapUsageError for an unterminated quote
  */
 export function splitWords(line: string): string[] {
   const pattern = /\s*((?:[^\s"'\\]|\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*')+)\s*/y;

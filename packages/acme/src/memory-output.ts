@@ -1,15 +1,14 @@
-// The line of JSON that `acme map --output memory` prints for the result of one call.
-// Knows nothing of maps.
+// Formats the line of JSON that `acme map --output memory` prints for each result.
 import { jsonText, PythonObject, pythonFields } from "@acme/client";
 import { isList } from "@acme/runtime/values";
 
 /**
- * Infinity is `1e999`, as in the table of a run.
+ * Formats a result as JSON. Infinity is written as `1e999`, as in a run's table.
  *
- * @param isPython - its integers of any size are JSON numbers; a bigint of JavaScript is text
+ * @param isPython - whether the result is from Python; if so, bigints are written as numbers, not strings
  */
 export function memoryLine(result: unknown, isPython: boolean): string {
-  /** Typed arrays, sets and maps as lists. */
+  /** Converts a value to plain data. Typed arrays, sets and maps become arrays. */
   function plain(value: unknown): unknown {
     if (typeof value === "bigint") return isPython ? value : String(value);
     if (value instanceof PythonObject) return plain(pythonFields(value) ?? `<${value.typeName}>`);

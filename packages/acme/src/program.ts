@@ -1,5 +1,5 @@
-// The command line of `acme`: which commands there are and what their words mean. What they do is
-// told from outside, so that parsing can be tested without doing it.
+// Defines the subcommands and options of `acme`. The actions are passed in, so that parsing can be tested
+// without running them.
 
 import { defaultClusterName } from "@acme/config/names";
 import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-commands";

@@ -1,5 +1,4 @@
-// What a Python client or worker of dask needs to know of a running cluster, as lines for a shell.
-// Which variables those are is known elsewhere.
+// Builds the output of `acme env`: the variables that connect a Dask client or worker to a cluster.
 
 import { hostname } from "node:os";
 import { isLoopback, urlHost } from "@acme/comm";
@@ -17,8 +16,8 @@ export function pythonEnvironment({ directory, contact }: RunningCluster): Map<s
 }
 
 /**
- * Dask's clients ask the scheduler for its port, so that the link follows one that starts anew; a
- * tunnel has a port of its own.
+ * Returns the dashboard's `host:port` for Dask's link template, or null if it is unreachable. Dask fills in
+ * `{port}` from the scheduler, so the link survives a restart. A tunnel needs its local port instead.
  */
 function pageOf(contact: Contact, isTunnel: boolean): string | null {
   const { httpPort, httpHost } = contact;

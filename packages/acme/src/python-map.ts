@@ -1,5 +1,5 @@
-// Makes the map of a Python function for `acme map`. A run from before floats were kept goes on with the
-// types that it has stored, unless it is updated.
+// Creates the map of a Python function for `acme map`. Earlier releases passed `1.0` as an int; a run that
+// they started keeps its stored types unless it is updated.
 import { isDeepStrictEqual } from "node:util";
 import { calledFromShell, Each, type ParallelMap, Shared, storedShellRun } from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
@@ -11,7 +11,7 @@ type AnyMap = ParallelMap<readonly unknown[], unknown>;
 
 interface MapParts {
   readonly fn: AnyFunction;
-  /** As `readInputs` gives them. */
+  /** The arguments returned by `readInputs`. */
   readonly inputs: readonly unknown[];
   readonly mapOf: (fn: AnyFunction, inputs: readonly unknown[]) => AnyMap;
 }
@@ -36,7 +36,7 @@ export async function pythonMap(
   return mapOf(calledFromShell(fn, calls, undefined), inputs.map(withoutFloats));
 }
 
-/** The calls of the function's run in a folder, if that run is from before floats were kept. */
+/** Returns the stored calls if the folder has a run from a release that passed `1.0` as an int. */
 async function earlierCalls(fn: AnyFunction, folder: string | undefined) {
   if (folder === undefined) return undefined;
   const run = await storedShellRun(folder, fn.name);

@@ -1,25 +1,25 @@
-// A cluster directory on another machine, as text that a shell there prints and we read. The text
-// may have anything before it, since login scripts like to talk. Runs nothing itself.
+// Builds a shell script that prints a remote cluster directory, and parses its output. Marker lines
+// separate the content from anything that login scripts print.
 
 import { type Certificates, type Contact, parseContact } from "@acme/credentials";
 import { TunnelError } from "./errors.js";
 
-/** What is needed of a remote cluster. */
+/** The credentials and address of a remote cluster. */
 export interface RemoteCluster {
   readonly certificates: Certificates;
   readonly token: string;
   readonly contact: Contact;
-  /** The machine that was asked. */
+  /** The name of the machine that ssh logged in to. */
   readonly host: string;
 }
 
 const files = ["ca.pem", "cert.pem", "key.pem", "token", "scheduler.json"];
 
 /**
- * Commands for a POSIX shell that print a cluster directory between lines with a mark.
+ * Returns a POSIX shell script that prints the files of a cluster directory between marker lines.
  *
- * @param name - of the cluster; letters, digits, "-", "_" and "." only
- * @param mark - a word that nobody else prints
+ * @param name - the cluster name; letters, digits, "-", "_" and "." only
+ * @param mark - a unique word that starts each marker line
  */
 export function readingScript(name: string, mark: string): string {
   return [
@@ -85,7 +85,7 @@ function partsOf(text: string, mark: string): Map<string, string> {
   return parts;
 }
 
-/** As the machine itself would: what others can read or change is not used. */
+/** Rejects credentials that other users can read or change, as acme does for a local cluster. */
 function checkModes(listing: string, user: string, name: string): void {
   for (const line of listing.trim().split("\n")) {
     const [mode = "", , owner = ""] = line.split(/ +/);

@@ -1,5 +1,5 @@
-// What `acme results` says of a run, as text. Reads through the client package, and changes
-// nothing but a container: one that a killed run left behind its files, or that is to be consolidated.
+// Implements `acme results`, which summarizes a run. It also brings the container up to date after a killed
+// session and, on request, consolidates, tidies or verifies the run or writes a report.
 
 import { basename } from "node:path";
 import {
@@ -75,14 +75,14 @@ function tidiedText(removed: number, { container, notHdf5, name }: RunDescriptio
   return `tidied: ${counted(removed, "file")} removed, ${rest}\n`;
 }
 
-/** Waits for the end of a run. @returns what `acme map` would have exited with */
+/** Waits for a run to end, and returns the exit code that `acme map` would have had. */
 export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Promise<number> {
   const { detached, failed, missing } = await waitForRun(folder, { name });
   if (detached?.state === "cancelled") return 130;
   return failed > 0 || missing || detached?.state === "died" ? 1 : 0;
 }
 
-/** The run as a table, and its first failures. @param name - if one had to be given */
+/** Formats the summary of a run and its first failures. @param name - the value of `--name`, if any */
 function runText(run: RunDescription, name: string | undefined): string {
   const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
@@ -123,7 +123,7 @@ const ownerRows = ({ owner }: RunDescription): [string, string][] =>
 const earlierCodeRows = ({ ofEarlierCode }: RunDescription): [string, string][] =>
   ofEarlierCode === 0 ? [] : [["", `${ofEarlierCode} by an earlier version of the code`]];
 
-/** Says why calls are missing. */
+/** Returns the "state" row of an attached run, which explains why calls are missing. */
 const attachedRows = ({ detached, computedBy, missing }: RunDescription): [string, string][] =>
   detached !== null || missing === 0
     ? []
@@ -166,7 +166,7 @@ function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, 
 const namesText = (names: readonly string[]): string =>
   shortenEnd(names.join(", "), commandLimits.errorChars);
 
-/** The distinct values of each input; `--json` has those of every call. */
+/** Lists the distinct values of each input. Only `--json` lists the inputs call by call. */
 function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
   const { inputsShown } = commandLimits;
   const all = Object.entries(inputs ?? {}).map(([name, values]) => ({
@@ -215,12 +215,12 @@ function secondsText(seconds: number): string {
 function shortText(value: unknown, fromPython = false): string {
   const written = fromPython ? pythonText : JSON.stringify;
   const { inputChars } = commandLimits;
-  // Values are listed with commas between them.
+  // Quote strings that contain a comma, because commas separate the listed values.
   const text = typeof value === "string" && !value.includes(",") ? value : written(value);
   return shortenEnd(text, inputChars);
 }
 
-/** What tells one call from the others: `" (subject: s03)"`. */
+/** Formats the inputs that distinguish a call from the others, such as `" (subject: s03)"`. */
 function givenText({ inputs, fromPython }: RunDescription, index: number): string {
   const own = Object.entries(inputs ?? {}).filter(([, values]) =>
     values.some((value) => value !== values[0]),
@@ -284,7 +284,7 @@ function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): str
 
 function goOnText(run: RunDescription, name?: string): string {
   const { failed, missing, computedBy, detached, owner } = run;
-  // On another machine a coordinator that has died seems alive for a while.
+  // Ignore `computedBy` for detached runs: a dead coordinator on another machine appears alive for a while.
   if (computedBy !== null && detached === null) {
     return `being computed by process ${computedBy.pid} on ${computedBy.host}\n`;
   }

@@ -1,5 +1,4 @@
-// Prints the rows of a run for `acme results`: as CSV and its like for programs, or aligned for people.
-// Reads through the client package, and changes nothing.
+// Prints a run's table for `acme results`, in a format such as CSV or aligned for the terminal.
 import { pipeline } from "node:stream/promises";
 import { type RunResults, readResults } from "@acme/client";
 import { roundedText, shortenMiddle } from "@acme/runtime/text";
@@ -31,14 +30,14 @@ async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<v
   try {
     await pipeline(texts, process.stdout);
   } catch (error) {
-    // The reader has seen enough, as `head` does.
+    // A reader such as `head` may close the pipe early.
     if ((error as NodeJS.ErrnoException).code !== "EPIPE") throw error;
   }
 }
 
 interface Column {
   readonly name: string;
-  /** With its name first. */
+  /** The column name, followed by the values. */
   readonly cells: readonly string[];
   readonly isNumeric: boolean;
   width: number;
@@ -46,7 +45,7 @@ interface Column {
 
 const gap = "  ";
 
-/** @returns also the names of the columns that did not fit */
+/** Lays out rows as aligned lines, and returns them with the names of the columns that did not fit. */
 export function alignedRows(
   {
     columns: all,
@@ -60,7 +59,8 @@ export function alignedRows(
   const hasOthers = rows.some(({ status }) => status !== "done");
   const varies = (name: string) =>
     rows.some((row) => textOf(row[name]) !== textOf(rows[0]?.[name]));
-  // By importance. An input that all these rows share may still be what makes them the best.
+  // Columns in order of importance. An input that these rows share comes late but is still included,
+  // because it may explain why they rank highest.
   const wanted = [
     ...["call", sorted, ...(hasOthers ? ["status"] : [])],
     ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],
@@ -102,7 +102,7 @@ function columnOf(name: string, rows: readonly Row[]): Column {
   };
 }
 
-/** Takes columns while they fit with their texts shortened, and then gives those the room that is left. */
+/** Selects the columns that fit at their minimum width, then widens them with the remaining space. */
 function fitted(columns: readonly Column[], width: number): Column[] {
   const least = (column: Column) =>
     column.isNumeric ? column.width : Math.min(column.width, commandLimits.narrowColumnChars);
@@ -120,7 +120,7 @@ function fitted(columns: readonly Column[], width: number): Column[] {
   return shown;
 }
 
-/** Numbers stand on the right. Paths differ at their ends, and errors at their beginnings. */
+/** Formats a cell. Errors are cut at the end; other text in the middle, since paths differ at the end. */
 function cellAt({ name, cells, isNumeric, width }: Column, at: number): string {
   const whole = cells[at] ?? "";
   let text = name === "error" ? cut(whole, width) : whole;

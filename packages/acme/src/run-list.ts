@@ -1,10 +1,9 @@
-// The list of `acme runs` as text for people.
-// Must not know where runs are found.
+// Formats the output of `acme runs`.
 import type { ListedRun } from "@acme/client";
 import { timeText } from "./jobs.js";
 import { linesText, visible } from "./terminal-text.js";
 
-/** As columns, with a line of titles, and below them why a state is unknown. */
+/** Formats runs as a table, followed by the reason for each unknown state. */
 export function runsText(runs: readonly ListedRun[], nowMs = Date.now()): string {
   const rows = runs.map((run) => [
     run.folder,

@@ -1,5 +1,4 @@
-// A cluster of this user with its scheduler: where it is, and whether it answers.
-// Says nothing to people; lists, links and tunnels are made elsewhere.
+// Finds one of the user's clusters by name or address, and checks whether its scheduler responds.
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -24,8 +23,10 @@ export interface RunningCluster {
 }
 
 /**
- * @param nameOrAddress - of one of this user's clusters; maps print the address
- * @throws NoSchedulerError, and what is wrong with the directory
+ * Opens a cluster's directory and reads its contact file.
+ *
+ * @param nameOrAddress - the cluster name, or the scheduler address that a map prints
+ * @throws NoSchedulerError, or any error from opening the directory
  */
 export function openRunningCluster(nameOrAddress: string): RunningCluster {
   refuseRunFolder(nameOrAddress);
@@ -36,7 +37,7 @@ export function openRunningCluster(nameOrAddress: string): RunningCluster {
   return { directory, contact };
 }
 
-/** A cluster of the same name has precedence. */
+/** Rejects a run folder given in place of a cluster, unless a cluster has the same name. */
 function refuseRunFolder(given: string): void {
   if (!existsSync(join(given, ".acme", "run.json")) || listClusters().includes(given)) return;
   throw new UsageError(
@@ -56,7 +57,7 @@ function nameOf(nameOrAddress: string): string {
 
 export const isEncrypted = (address: string): boolean => /^(tls|wss):/.test(address);
 
-/** For people, of one that does not answer. */
+/** Creates the error for a scheduler that does not respond. */
 export function nobodyAnswers({ directory: { name }, contact }: RunningCluster): NoSchedulerError {
   return new NoSchedulerError(
     name,
@@ -64,7 +65,7 @@ export function nobodyAnswers({ directory: { name }, contact }: RunningCluster):
   );
 }
 
-/** Whether its scheduler can be reached, and has the cluster's certificates if it encrypts. */
+/** Whether the scheduler is reachable and, if it uses TLS, has the cluster's certificate. */
 export async function answers({ directory, contact }: RunningCluster): Promise<boolean> {
   const { address } = contact;
   const security = isEncrypted(address) ? directory.security : undefined;
@@ -79,7 +80,7 @@ export async function answers({ directory, contact }: RunningCluster): Promise<b
   }
 }
 
-/** The machine whose loopback the scheduler listens on, if it is not this one; else null. */
+/** Returns the scheduler's host if it listens on another machine's loopback interface, and otherwise null. */
 export function elsewhere({ host, address }: Contact): string | null {
   return host !== null && host !== hostname() && isLoopback(hostOf(address)) ? host : null;
 }

@@ -1,30 +1,29 @@
-// Signs that mean something to a shell, in a program's line that no shell reads: unless they are in
-// quotes, somebody expects what will not happen. Knows only the line.
+// Detects unquoted shell syntax in `--command`. No shell runs the command, so pipes, redirections and
+// variables would not do what the user expects.
 import { shellQuote } from "@acme/runtime/text";
 import { MapUsageError } from "./errors.js";
 
-/** What a word between blanks is to a shell, wherever programs take no such word. */
+/** Matches redirections, pipes and separators, which are almost never meant as arguments. */
 const operators = /^(?:\d*>{1,2}(?!=)|&>|<{1,3}(?!=)|(?:\|\|?|&&?|;)$)/;
-/** In R `$` stands after a name, and in patterns at the end. */
+/** Matches shell variables, but not R's `data$column` or the `$` that ends a regular expression. */
 const variable = /(?:^|[=:,/])\$[A-Za-z_{(]/;
-/** Programs may read these themselves, as find and R do, or mean nothing by them. */
+/** Matches syntax that may be intended, because programs such as find and R interpret it themselves. */
 const perhaps = /^~(?:\/|$)|[=:]~\/|\*|[^-=<>]>[^=>]|;$/;
 
 /**
- * Refuses what only a shell could do, and tells of what perhaps only a shell could do.
+ * Rejects a command line that clearly needs a shell, and warns about one that might.
  *
- * @param warn - gets the latter
  * @throws MapUsageError
  */
 export function checkShellSigns(line: string, warn: (message: string) => void): void {
-  // What is quoted or escaped is meant as it is.
+  // Mask quoted and escaped text, which is meant literally.
   const bare = line.replaceAll(/\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*'/g, (part) =>
     "_".repeat(part.length),
   );
   const words = [...bare.matchAll(/\S+/g)];
   const written = ({ index, 0: word }: RegExpExecArray) => line.slice(index, index + word.length);
   const isSure = (word: RegExpExecArray, at: number) =>
-    // The last word of find -exec.
+    // Allow a final `;`, which ends `find -exec`.
     (operators.test(word[0]) && !(word[0] === ";" && at === words.length - 1)) ||
     variable.test(word[0]) ||
     word[0].includes("`") ||
@@ -47,9 +46,9 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
   );
 }
 
-/** As it is typed, in the other kind of quotes than those around it. */
+/** Returns the line wrapped in `sh -c` and quoted, ready for the user to paste. */
 function inShell(line: string): string {
-  // In braces it would be the place of an input.
+  // Rewrite `${VAR}` as `$VAR`, because braces would be read as a placeholder.
   const text = line.replaceAll(/\$\{(\w+)\}/g, "$$$1");
   if (!text.includes("'")) return `"sh -c '${text.replaceAll(/["$`\\]/g, "\\$&")}'"`;
   return shellQuote(`sh -c "${text.replaceAll(/["\\]/g, "\\$&")}"`);

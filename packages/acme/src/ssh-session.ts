@@ -1,6 +1,6 @@
-// One ssh connection: a shell that prints a cluster directory, and forwards that are added to it,
-// so that the user is asked for a password once. It ends with its standard input, thus with this
-// process however that ends. Nothing secret is in a command line.
+// A single ssh connection that reads a remote cluster directory and forwards ports, so that the user enters
+// a password only once. ssh exits when its stdin closes, so it cannot outlive this process. No secret
+// appears on a command line.
 
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
@@ -21,17 +21,17 @@ import {
 
 const folderPrefix = "acme-ssh-";
 
-/** Those of programs that were killed: ssh ended by itself and took its socket away. */
+/** Removes the empty control folders left by killed acme processes. ssh removes its own socket on exit. */
 function removeLeftFolders(): void {
   const before = Date.now() - commandLimits.sshFolderAgeMs;
   for (const name of readdirSync(tmpdir())) {
     if (!name.startsWith(folderPrefix)) continue;
     const folder = join(tmpdir(), name);
     try {
-      // One in use has a socket in it, and is not removed.
+      // A folder in use contains a socket, so `rmdir` fails on it.
       if (statSync(folder).mtimeMs < before) rmdirSync(folder);
     } catch {
-      // In use, or somebody else's.
+      // The folder is in use or belongs to another user.
     }
   }
 }
@@ -39,9 +39,9 @@ function removeLeftFolders(): void {
 export interface SshOptions {
   /** `user@login`, or a host of the ssh configuration. */
   readonly target: string;
-  /** Instead of the user's own ssh configuration. */
+  /** An ssh configuration file to use instead of the user's. */
   readonly configFile?: string | undefined;
-  /** Ends ssh. */
+  /** Kills ssh when aborted. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -52,7 +52,7 @@ export class SshSession {
   /** Resolves when ssh has ended, with its exit code. */
   readonly ended: Promise<number | null>;
   readonly #options: SshOptions;
-  /** For the socket through which forwards are added. */
+  /** The folder of the control socket, through which port forwards are added. */
   readonly #folder: string;
   readonly #process: ReturnType<typeof startSsh>;
 
@@ -66,7 +66,7 @@ export class SshSession {
     this.#folder = mkdtempSync(join(tmpdir(), folderPrefix));
     const alive = ["-o", `ServerAliveInterval=${commandLimits.sshAliveS}`];
     const master = ["-M", "-T", ...alive, "-o", "ControlPersist=no"];
-    // What the shell is to do comes through its standard input.
+    // The remote shell reads its script from stdin.
     const words = [...this.#shared(), ...master, "--", options.target, "sh", "-s"];
     this.#process = startSsh(words);
     if (options.signal?.aborted) this.#process.kill();
@@ -82,7 +82,7 @@ export class SshSession {
     const mark = `acme-${randomBytes(12).toString("hex")}`;
     this.#process.stdin.write(readingScript(name, mark));
     let text = "";
-    // The connection must outlast what is read here.
+    // Leave the stream open, because the connection is still needed for forwarding.
     for await (const piece of this.#process.stdout.iterator({ destroyOnReturn: false })) {
       text += String(piece);
       if (isComplete(text, mark)) return parseRemoteCluster(text, mark, name);
@@ -99,9 +99,9 @@ export class SshSession {
   }
 
   /**
-   * Opens a port on this machine's loopback that leads to one as the other machine sees it.
+   * Forwards a local loopback port to `host:port`, as seen from the remote machine.
    *
-   * @returns the port here: the same number if that is free
+   * @returns the local port, which equals `port` if that is free
    * @throws TunnelError
    */
   async forward(host: string, port: number): Promise<number> {
@@ -132,7 +132,7 @@ export class SshSession {
   }
 }
 
-/** @param wished - taken if it is free; 0: any */
+/** Returns the given port if it is free. Otherwise, or for 0, returns any free port. */
 function freePort(wished: number): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -1,12 +1,11 @@
-// The status of one cluster in a few lines.
-// Must not know where the numbers come from.
+// Formats the output of `acme status`.
 
 import type { FunctionStatus, Status } from "@acme/protocol/dashboard";
 import { counted } from "@acme/runtime/text";
 import { commandLimits } from "./limits.js";
 import { visible } from "./terminal-text.js";
 
-/** What this needs of `/status.json`. */
+/** The fields of `/status.json` that the report uses. */
 export interface StatusNumbers
   extends Pick<Status, "clients" | "threads" | "workerCount" | "tasks"> {
   readonly memory: Pick<Status["memory"], "usedBytes" | "limitBytes">;
@@ -15,7 +14,7 @@ export interface StatusNumbers
 
 type FunctionNumbers = Omit<FunctionStatus, "durationMs">;
 
-/** The report in words, without the link. */
+/** Formats the status, without the dashboard link. */
 export function statusText(numbers: StatusNumbers): string {
   const { tasks, memory, functions, threads } = numbers;
   const limit = memory.limitBytes ? ` of ${mebibytes(memory.limitBytes)}` : "";

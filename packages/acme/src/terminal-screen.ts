@@ -1,5 +1,4 @@
-// A terminal whose whole screen is drawn on, and that is afterwards as it was.
-// Must not know what is drawn.
+// Draws full-screen output on the terminal's alternate screen, and restores the terminal afterwards.
 import type { ReadStream, WriteStream } from "node:tty";
 
 const enter = "\u001b[?1049h\u001b[?25l";
@@ -9,9 +8,8 @@ const ctrlC = "\u0003";
 interface ScreenOptions {
   readonly input: ReadStream;
   readonly output: WriteStream;
-  /** `q` or Ctrl-C was typed. */
+  /** Called when the user presses `q` or Ctrl-C. */
   readonly onQuit: () => void;
-  /** It has another size. */
   readonly onResize: () => void;
 }
 
@@ -23,21 +21,21 @@ export class TerminalScreen {
     this.#options = options;
     output.write(enter);
     output.on("resize", onResize);
-    // Whoever has another input ends it by a signal.
+    // If stdin is not a terminal, the user quits with a signal instead of a key.
     if (!input.isTTY) return;
     input.setRawMode(true);
     input.on("data", this.#typed);
   }
 
-  /** One that does not tell says 0. */
+  /** The terminal's size, or 80 by 24 if it does not report one. */
   get size(): { columns: number; rows: number } {
     const { columns, rows } = this.#options.output;
     return { columns: columns || 80, rows: rows || 24 };
   }
 
-  /** @param lines - none wider than the screen, and no more than it has */
+  /** Replaces the screen's content. The lines must fit its width and height. */
   draw(lines: readonly string[]): void {
-    // A line is emptied before it is written: behind a full one the cursor stands on its last character.
+    // Clear each line before writing it. Clearing afterwards would erase the last character of a full line.
     const text = lines.map((line) => `\u001b[K${line}`).join("\r\n");
     const rest = lines.length < this.size.rows ? "\r\n\u001b[J" : "";
     this.#options.output.write(`\u001b[H${text}${rest}`);

@@ -1,10 +1,10 @@
-// Text of users in lines for a terminal: without what would steer it, in columns, and never wider than
-// it is. Must not know what the text is about.
+// Prepares user-supplied text for a terminal: replaces control characters, measures and truncates text, and
+// aligns tables.
 
-/** What moves the cursor, changes colours or turns the direction of text; marks of emoji are none. */
+/** Matches characters that move the cursor or change colour or text direction, but not parts of emoji. */
 const steering = /(?![\u200d\ufe0e\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
-/** On one line, and nothing but what can be seen. */
+/** Returns the text on one line, with control characters replaced. */
 export const visible = (text: string): string =>
   text.replace(/[\t\r\n]+/g, " ").replace(steering, "\ufffd");
 
@@ -25,7 +25,7 @@ export function widthOf(text: string): number {
   return width;
 }
 
-/** As much of a text as there is room for, with a mark where something is left out. */
+/** Truncates text to a display width, ending it with an ellipsis. */
 export function cut(text: string, width: number): string {
   if (widthOf(text) <= width) return text;
   let room = width - 1;
@@ -39,14 +39,15 @@ export function cut(text: string, width: number): string {
 }
 
 const gap = "  ";
-/** The first column may become as narrow as that before the last one is left out. */
+/** The width to which the first column may shrink before trailing columns are dropped. */
 const firstWidth = 16;
 
 /**
- * One line per row, each column as wide as its widest cell.
+ * Formats a table, with each column as wide as its widest cell.
  *
- * @param rows - cells of any text, what matters most first
- * @param width - room for a line: the first column gets narrower, then columns at the end are left out
+ * @param rows - the cells, with the most important column first
+ * @param width - the maximum line width; to fit, the first column shrinks and then trailing columns are
+ *   dropped
  */
 export function tableLines(
   rows: readonly (readonly string[])[],
@@ -69,7 +70,7 @@ export function tableLines(
   );
 }
 
-/** The same as one text, for lists that are printed once. */
+/** Formats a table as a single string, without a width limit. */
 export const linesText = (rows: readonly (readonly string[])[]): string =>
   tableLines(rows)
     .map((line) => `${line}\n`)

@@ -1,5 +1,5 @@
-// The overview of a cluster as lines for a terminal of any size: what matters most stands first, and what
-// has no room is counted. Must not know where the numbers come from, nor how a terminal is drawn on.
+// Lays out the overview of `acme top` for any terminal size. The most important sections come first, and
+// the title of a truncated section shows how many entries it has.
 
 import { formatDuration } from "@acme/config/units";
 import {
@@ -18,9 +18,9 @@ import { timeText } from "./jobs.js";
 import { commandLimits } from "./limits.js";
 import { cut, tableLines, visible } from "./terminal-text.js";
 
-/** What the scheduler says. */
+/** The data fetched from the scheduler. */
 export interface Overview {
-  /** Of the cluster. */
+  /** The cluster name. */
   readonly name: string;
   readonly status: Status;
   readonly failures: Failures;
@@ -31,19 +31,19 @@ interface Size {
   readonly rows: number;
 }
 
-/** A table; the first cell of its titles says what it lists. */
+/** One table of the overview. Its first column title is also its heading. */
 interface Section {
   readonly titles: readonly string[];
   readonly rows: readonly (readonly string[])[];
-  /** With those that are in no row. */
+  /** The total number of entries, including any that are not in `rows`. */
   readonly count: number;
-  /** How many of them each row stands for; default: one. */
+  /** How many entries each row represents; 1 by default. */
   readonly weights?: readonly number[];
 }
 
 const unbounded: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
 
-/** @param size - default: as much as there is, within limits */
+/** Formats the overview. Without `size`, only the row limit of each table applies. */
 export function overviewLines(overview: Overview, size: Size = unbounded): string[] {
   const { status, failures } = overview;
   const all: Section[] = [
@@ -56,7 +56,7 @@ export function overviewLines(overview: Overview, size: Size = unbounded): strin
   ];
   const head = headLines(overview).map((line) => cut(visible(line), size.columns));
   const sections = all.filter(({ rows }) => rows.length > 0);
-  // A line between two, and one of titles.
+  // Each section needs a blank line and a title line.
   const room = size.rows - head.length - 2 * sections.length;
   const wanted = sections.map(({ rows }) => Math.min(rows.length, commandLimits.topRows));
   const given = shares(wanted, room);
@@ -72,7 +72,7 @@ export function overviewLines(overview: Overview, size: Size = unbounded): strin
   return [...head, ...lines].slice(0, size.rows);
 }
 
-/** As equal as can be; nobody gets more than is wanted. */
+/** Divides the available rows evenly among sections, giving none more than it needs. */
 function shares(wanted: readonly number[], room: number): number[] {
   const given = wanted.map(() => 0);
   let left = Math.min(
@@ -137,7 +137,7 @@ function functionsOf({ functions, functionCount }: Status): Section {
   return { titles, rows: functions.map(row), count: functionCount };
 }
 
-/** Inputs as wide as there is room beside other text; `cut` would take the end of a path. */
+/** Shortens inputs to fit beside other text. Cuts the middle, so that the end of a path stays visible. */
 const inputsText = (inputs: string, { columns }: Size, besides: number): string =>
   shortenMiddle(inputs, Math.max(commandLimits.topInputChars, columns - besides - 1));
 
@@ -155,7 +155,7 @@ function longestOf({ longest = [] }: Status, size: Size): Section {
   return { titles, rows: longest.map(row), count: longest.length };
 }
 
-/** The same error of the same function is one line; below that of a map stand its first calls. */
+/** Groups failures by function and error. For a map, the first failed calls are listed under each error. */
 function failuresOf({ maps }: Status, failures: Failures, size: Size): Section {
   const lines: [text: string, times: number][] = [];
   const times = new Map<string, number>();

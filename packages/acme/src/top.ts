@@ -1,5 +1,5 @@
-// `acme top`: asks a cluster for its overview each second and shows it, until somebody has seen enough or
-// the cluster is gone. What it looks like is decided elsewhere.
+// Implements `acme top`: refreshes a cluster's overview every second, until the user quits or the cluster
+// shuts down. top-text.ts does the layout.
 import { setTimeout as sleep } from "node:timers/promises";
 import { isAcmeError } from "@acme/protocol";
 import type { Failures, Status } from "@acme/protocol/dashboard";
@@ -29,10 +29,10 @@ async function look(name: string, reader: DashboardReader): Promise<Overview> {
 }
 
 /**
- * Shows the overview on the whole terminal until `stop` is aborted.
+ * Shows the overview full-screen until `stop` is aborted.
  *
- * @returns what to say in the end; empty: nothing
- * @throws NoSchedulerError, StatusError if it cannot be seen at all, or is away for too long
+ * @returns a message to print afterwards, which may be empty
+ * @throws NoSchedulerError, StatusError if the cluster is unreachable at the start, or later for too long
  */
 export async function topOnScreen(nameOrAddress: string, stop: AbortController): Promise<string> {
   const { directory } = openRunningCluster(nameOrAddress);
@@ -51,7 +51,7 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
       await sleep(commandLimits.topMs, undefined, { signal: stop.signal }).catch(() => {});
       if (stop.signal.aborted) break;
       try {
-        // A scheduler that was started anew is another one.
+        // Log in again after a failure, because the scheduler may have been restarted.
         reader ??= await DashboardReader.open(openRunningCluster(folder));
         overview = await look(name, reader);
         trouble = "";
@@ -70,7 +70,7 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
   }
 }
 
-/** The last line says how to get out, or what is wrong. */
+/** Returns the overview with a last line that shows how to quit, or the current error. */
 function screenLines(
   overview: Overview,
   trouble: string,

@@ -1,5 +1,5 @@
-// A cluster behind a login node, made to look like one of this machine: one ssh connection, a
-// forwarded port for the scheduler and one for HTTP, and a copy of the directory.
+// Makes a cluster behind a login node usable like a local one. Forwards the scheduler and HTTP ports over
+// one ssh connection, and copies the cluster directory.
 
 import { isLoopback, parseAddress } from "@acme/comm";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
@@ -10,20 +10,20 @@ import type { RemoteCluster } from "./remote-cluster.js";
 import { type SshOptions, SshSession } from "./ssh-session.js";
 
 interface TunnelOptions extends SshOptions {
-  /** Of the cluster there. */
+  /** The cluster's name on the remote machine. */
   readonly name: string;
-  /** Of its copy here. */
+  /** The cluster's name on this machine. */
   readonly localName: string;
 }
 
 /** An open tunnel. */
 interface Tunnel {
   readonly address: string;
-  /** null: the page cannot be reached from the machine that was asked. */
+  /** The dashboard's local port. Null if the dashboard is not reachable from the ssh host. */
   readonly httpPort: number | null;
-  /** Resolves when ssh has ended, whoever wanted that. */
+  /** Resolves with the exit code when ssh exits for any reason. */
   readonly ended: Promise<number | null>;
-  /** Ends ssh and removes the copy. */
+  /** Stops ssh and removes the local copy of the cluster directory. */
   close(): Promise<void>;
 }
 

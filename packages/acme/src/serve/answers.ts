@@ -1,5 +1,5 @@
-// Writes the lines of `acme serve`. A reader who has left is no error: the end of standard input follows.
-// Does not know what was asked.
+// Writes the JSON lines of `acme serve`. Write errors are ignored: if the reader has exited, stdin closes
+// too, which stops the server.
 import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import type { ServeEvent } from "@acme/protocol";
@@ -10,7 +10,7 @@ type ValueFacts = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
 export class Answers {
   readonly #stream: Writable;
 
-  /** @param fd - of a pipe; undefined: standard output */
+  /** @param fd - the pipe to write to; stdout if undefined */
   constructor(fd: number | undefined) {
     this.#stream = fd === undefined ? process.stdout : new Socket({ fd, readable: false });
     this.#stream.on("error", () => {});

@@ -1,5 +1,5 @@
-// The requests of `acme serve` that make calls or start workers. The options are those of JavaScript, but
-// for the few that JSON has no form for.
+// Handles the `acme serve` requests that run maps or start workers. Options are those of the JavaScript
+// API, except for a few values that JSON cannot represent.
 import {
   Client,
   type ComputeMapOptions,
@@ -22,7 +22,7 @@ import type { Answers } from "./answers.js";
 type Request<Op> = ServeRequest & { readonly op: Op };
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
 
-/** There is no terminal to ask on, and signals end the whole session. */
+/** Options of every served map: there is no terminal for prompts, and the server handles signals itself. */
 const fixed = { advice: "python", interactive: false, handleSignals: false } as const;
 
 export async function startMap(
@@ -34,7 +34,8 @@ export async function startMap(
   const options = { ...optionsOf(given, map), ...fixed };
   if (op === "plan") return pmap.plan(options);
   if (op === "detach") return pmap.detach(options);
-  // The workers of a setup function belong to another process if that is busy with another thread's map.
+  // If the server that set up the cluster is busy with another thread's map, this server connects by
+  // address.
   const client = given.client ? await Client.connect(String(given.client), { signal }) : undefined;
   return compute(pmap, { ...options, client, signal }, answers).finally(() => client?.close());
 }
@@ -69,7 +70,7 @@ function optionsOf(given: Readonly<Record<string, unknown>>, map: PickledMap): C
   };
 }
 
-/** `{subject}` names a parameter in Python, and would name a field of an argument here. */
+/** Rewrites `{subject}` as `{0}`. A name means a parameter in Python, but an object field in JavaScript. */
 function withPositions(patterns: unknown, { arguments: all }: PickledMap): string[] {
   const placed = (text: string, name?: string) => {
     const at = all.findIndex((one) => one.name === name);
@@ -78,7 +79,7 @@ function withPositions(patterns: unknown, { arguments: all }: PickledMap): strin
   return [patterns].flat().map((one) => String(one).replaceAll(/\{\{|\{(\w+)(?=[.}])/g, placed));
 }
 
-/** @returns what `compute()` gives; values in memory are told one by one instead */
+/** Runs a map and returns what `compute()` would. In-memory results are sent as events instead. */
 async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answers) {
   const run: MapRun<unknown, Output> = pmap.run(options);
   const hasBegun = () => run.dashboard !== undefined || run.report.done > 0;
@@ -123,7 +124,7 @@ const setups = {
   bic: bicClusterSetup,
 };
 
-/** Its client becomes the current one, which later maps of this process use. */
+/** Starts a cluster. Its client becomes the current client, which later maps in this process use. */
 export async function setUpCluster({ site, options }: Request<"setup">): Promise<object> {
   const client = await setups[site](options);
   return { dashboard: client.session.dashboard?.link ?? null };

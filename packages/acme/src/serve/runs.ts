@@ -1,5 +1,4 @@
-// The requests of `acme serve` about a run folder: its state, table and values, waiting and cancelling.
-// Makes no calls.
+// Handles the `acme serve` requests that read a run's state, table and results, wait for it or cancel it.
 import { setTimeout as sleep } from "node:timers/promises";
 import {
   cancelRun,
@@ -49,7 +48,7 @@ export class RunReader {
     return writeReport(folder, { name, file: request.file });
   }
 
-  /** @throws NoRunError if the run has another version than the request names */
+  /** @throws NoRunError if the run's version differs from the one in the request */
   async #unlessUpdated(request: OfRun): Promise<OfRun> {
     if (request.version !== undefined) await this.count(request);
     return request;
@@ -59,7 +58,7 @@ export class RunReader {
     return this.#values.count(request);
   }
 
-  /** Tells at least the first, and stops before one that cannot be read or once they are large. */
+  /** Sends at least one result of a range. Stops early at an unreadable result or at the size limit. */
   async values(request: OfRun & { readonly op: "values" }): Promise<void> {
     const { from, to } = request;
     let bytes = 0;
@@ -100,7 +99,7 @@ export class RunReader {
   }
 }
 
-/** Without what grows with the number of calls. */
+/** Returns the description without the lists that grow with the number of calls. */
 function summaryOf({ paths, inputs, failures, ...facts }: RunDescription): object {
   return { ...facts, failures: failures.slice(0, commandLimits.failuresShown) };
 }

@@ -1,5 +1,5 @@
-// `acme serve`: answers the requests on standard input, one after the other, until that ends or the parent
-// process dies. Messages for people go to standard error, as in every other command.
+// Implements `acme serve`: answers requests from stdin one at a time, until stdin closes or the parent
+// process dies. Messages for people go to stderr.
 import { createInterface } from "node:readline";
 import {
   currentClient,
@@ -17,24 +17,24 @@ import { errorFacts } from "./error-facts.js";
 import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
-/** Raised when a request or an answer changes its meaning. Further fields and requests do not raise it. */
+/** Increment this when a request or answer changes its meaning, but not for new fields or requests. */
 const protocol = 1;
 
 interface ServeOptions {
-  /** Where the answers go; undefined: to standard output. */
+  /** The file descriptor for answers; stdout if undefined. */
   readonly fd: number | undefined;
   readonly version: string;
-  /** Ends it as the end of standard input does. */
+  /** Stops the server, just as closing stdin does. */
   readonly signal: AbortSignal;
 }
 
-/** When it resolves, maps have been cancelled, and workers and jobs have been ended. */
+/** Runs the server. Resolves after it has cancelled its maps and stopped its workers and jobs. */
 export async function serve({ fd, version, signal }: ServeOptions): Promise<void> {
   const answers = new Answers(fd);
   const endWarmWorkers = keepWorkersWarm();
   const session = new Session(answers);
   const lines = createInterface({ input: process.stdin, signal });
-  // Processes that the parent has forked keep standard input open after its death.
+  // Poll the parent too, because processes that it forked keep stdin open after it dies.
   const parent = process.ppid;
   const watch = setInterval(() => process.ppid === parent || lines.close(), commandLimits.parentMs);
   void answers.write({ protocol, version });
@@ -59,7 +59,7 @@ export async function serve({ fd, version, signal }: ServeOptions): Promise<void
 class Session {
   readonly #answers: Answers;
   readonly #runs: RunReader;
-  /** For the next map. */
+  /** The folder in which Python stores the objects of the next map. */
   #place: ObjectsFolder | undefined;
 
   constructor(answers: Answers) {
@@ -118,7 +118,7 @@ class Session {
   }
 }
 
-/** For work that cannot be cancelled, and ends with this process. */
+/** Stops waiting when the signal aborts. The work itself continues until it ends or this process exits. */
 function unlessInterrupted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
