@@ -1,19 +1,18 @@
-// A question on a terminal that is taken as answered after a while. Must not know what the answers
-// mean.
+// Asks a question on the terminal, and falls back to a default answer after a timeout.
 import { createInterface } from "node:readline/promises";
 import { expectKind } from "@acme/protocol";
 import { InterruptedError } from "./errors.js";
 
 /** What {@link askUser} asks. */
 export interface Question {
-  /** Without the answers that are possible by default; those are shown behind it. */
+  /** The prompt. The default answer and the timeout are appended to it. */
   readonly text: string;
-  /** The letters that may be answered; the first is taken if nobody answers in time. */
+  /** The letters that are accepted as answers. The first is the default. */
   readonly answers: readonly string[];
   readonly waitMs: number;
 }
 
-/** Whether somebody sits at a terminal and may be asked. */
+/** Whether stdin and stderr are terminals, so that the user can be prompted. */
 export const hasTerminal = (): boolean =>
   process.stdin.isTTY === true && process.stderr.isTTY === true;
 
@@ -42,11 +41,11 @@ export async function askUser(question: Question): Promise<string> {
   const interrupted = new InterruptedError("SIGINT");
   terminal.on("SIGINT", () => {
     terminal.close();
-    // The terminal would have sent it to the whole program.
+    // readline intercepts Ctrl-C, so raise the signal that the terminal would normally send.
     process.kill(process.pid, "SIGINT");
     left.abort(interrupted);
   });
-  // The terminal is gone, and nobody will answer.
+  // No answer can arrive once the input has closed.
   terminal.on("close", () => left.abort());
   const signal = AbortSignal.any([late, left.signal]);
   const seconds = Math.round(waitMs / 1000);

@@ -1,5 +1,4 @@
-// Options of a client and of its methods, as users write them, and the names that each may have. They
-// take effect in client.ts and what it calls.
+// The option types of `Client` and its methods, and the lists of option names used to validate them.
 
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import type { Futures } from "./delayed.js";
@@ -33,7 +32,7 @@ export interface ComputeOptions extends TaskOptions, CallLimits {
   readonly pure?: boolean | undefined;
 }
 
-// Names of options are made into lists once: tasks may be submitted one by one, and be very many.
+// The name lists are built once, because a program may call `submit` very many times.
 const connectNames = Object.keys({
   security: true,
   directToWorkers: true,
@@ -49,7 +48,7 @@ const connectNames = Object.keys({
 /** @throws ArgumentError */
 export function checkConnectOptions(options: ConnectOptions): void {
   checkOptions(connectNames, options);
-  // It would show only when the scheduler is lost, as a client that does not look for it.
+  // Check this now. Otherwise a bad value would go unnoticed until the client failed to reconnect.
   const reconnectMs = options.reconnectMs ?? 0;
   if (typeof reconnectMs !== "number" || Number.isNaN(reconnectMs)) {
     throw wrongArgument("the option reconnectMs", reconnectMs, "milliseconds, or Infinity");

@@ -1,5 +1,5 @@
-// The face of a cluster: submits calls, fetches values, asks questions. Everything here is thin:
-// what it does is in the modules that it calls.
+// The public `Client` class, which submits calls, fetches results and queries the cluster. Its methods are
+// thin wrappers around the other modules of this package.
 import { displayAs } from "@acme/cluster";
 import { checkOptions, expectKind, type TaskKey, taskKey } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
@@ -133,7 +133,7 @@ export class Client {
     return this.#session.dashboard?.link ?? null;
   }
 
-  /** @internal For parts of this package that send many calls and keep none. */
+  /** @internal The connection state, for code in this package that streams many calls without keeping them. */
   get session(): Session {
     return this.#session;
   }
@@ -451,7 +451,7 @@ export class Client {
     await this.#owned?.close();
   }
 
-  /** @internal For who wants to send one to a task, or to return one. */
+  /** @internal Advice for the error shown when a client is passed to a task or returned from one. */
   get [Symbol.for("acme.advice")]() {
     return {
       given:

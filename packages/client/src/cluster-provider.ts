@@ -1,5 +1,5 @@
-// Where a cluster comes from when nobody names one: providers are asked in order, the local
-// machine last. Packages for batch systems register theirs when they are imported.
+// Chooses and starts a cluster when the user specifies none. Providers are tried in order, with the local
+// machine as the fallback. Batch-system packages register their providers on import.
 import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
 import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
@@ -24,7 +24,10 @@ export interface ClusterProvider {
   startedProgram?(): boolean;
   /** Starts a cluster of about the requested size. The requesting client closes it. */
   start(options: ProvideOptions): Promise<ClusterHandle>;
-  /** @internal Without it, runs cannot be detached. `module`: the URL of one that registers this provider. */
+  /**
+   * @internal Present if the provider supports detached runs. `module` is the URL of the module that
+   * registers the provider.
+   */
   readonly detaching?: { readonly module: string; jobsOf(run: KeptCluster): RunJobs } | undefined;
 }
 
@@ -79,9 +82,9 @@ export function registerClusterProvider(provider: ClusterProvider): void {
 }
 
 /**
- * Starts a cluster of the first provider that has one, else on this machine.
+ * Starts a cluster with the first available provider, or else on this machine.
  *
- * @throws NoClusterError if a provider fails to start its cluster, with its reason
+ * @throws NoClusterError if the provider fails to start its cluster
  */
 export async function provideCluster(options: ProvideOptions = {}): Promise<ProvidedCluster> {
   const provider = await providerFor(options);
@@ -89,7 +92,11 @@ export async function provideCluster(options: ProvideOptions = {}): Promise<Prov
   return { cluster: await startLocalCluster(options), title: thisMachineTitle };
 }
 
-/** @returns undefined for this machine @throws NoClusterError if a batch system is named and not there */
+/**
+ * Chooses a provider, or returns undefined if the cluster should be local.
+ *
+ * @throws NoClusterError if the requested batch system is unavailable
+ */
 export async function providerFor(options: ProvideOptions): Promise<ClusterProvider | undefined> {
   const { batchSystem } = options;
   if (batchSystem === undefined) {
@@ -99,7 +106,7 @@ export async function providerFor(options: ProvideOptions): Promise<ClusterProvi
   const named = registry().filter(({ name }) => name === batchSystem);
   const provider = await firstOf(named, options);
   if (provider !== undefined) return provider;
-  // Never this machine instead, which is probably a login node.
+  // Do not fall back to this machine, which is probably a login node.
   const known = registry().flatMap(({ name }) => (name === "allocation" ? [] : name));
   throw new NoClusterError(
     named.length === 0
@@ -109,10 +116,10 @@ export async function providerFor(options: ProvideOptions): Promise<ClusterProvi
 }
 
 /**
- * Starts a cluster of the system that started this program, as `spark-submit` does; undefined where a
- * shell did.
+ * Starts a cluster on the system that launched this program, such as Spark with `spark-submit`. Returns
+ * undefined if the program was started from a shell.
  *
- * @throws NoClusterError as {@link provideCluster}
+ * @throws NoClusterError if the cluster fails to start
  */
 export async function clusterOfStarter(
   options: ProvideOptions = {},

@@ -1,5 +1,5 @@
-// Delayed calls and explicit graphs become futures: which of their tasks are wanted, and under which keys
-// the cluster knows them. How they are packed and sent is decided elsewhere.
+// Implements `Client.compute`: selects the wanted tasks of delayed calls or an explicit graph, assigns
+// their keys on the cluster, and returns futures.
 import { checkOptions, expectKind, type TaskKey, taskKey, wrongArgument } from "@acme/protocol";
 import { isPlainObject } from "@acme/runtime/values";
 import { type ComputeOptions, computeNames } from "./client-options.js";
@@ -11,7 +11,7 @@ import { packDelayed, packTaskGraph, type TaskGraph } from "./graph/task-graph.j
 import type { Session } from "./shell/session.js";
 import { submitBatches } from "./shell/submit.js";
 
-/** A future for each call, or an object of them for a graph. @throws ArgumentError */
+/** Returns a future per delayed call, or futures by key for a graph. @throws ArgumentError */
 export function computeGraph(
   session: Session,
   what: Delayed | readonly Delayed[] | TaskGraph,

@@ -1,6 +1,5 @@
-// The client that is used when none is given: the newest open one that a setup helper made. Kept
-// under a registered symbol, so that two copies of this package agree. And what counts as a client where
-// one is given.
+// Tracks the current (default) client, and provides the functions that set it up or use it. The list of
+// clients is stored under a global symbol, so that two copies of this package share it.
 import { LocalCluster } from "@acme/cluster";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
@@ -18,7 +17,7 @@ export interface ClientOption {
 
 const clientNames = Object.keys({ client: true } satisfies All<ClientOption>);
 
-/** By what it can do: two copies of this package may be loaded. */
+/** Recognizes a client by its members, because `instanceof` fails across two copies of this package. */
 export const isClient = (value: unknown): value is Client =>
   typeof value === "object" &&
   value !== null &&
@@ -26,11 +25,11 @@ export const isClient = (value: unknown): value is Client =>
   typeof (value as Partial<Client>).schedulerAddress === "string";
 
 /**
- * The client that was given, as it is or as `{ client }`.
+ * Returns the client from an argument that is a client, `{ client }` or undefined.
  *
- * @param whose - for messages, such as `"a Queue"`
- * @param right - how it is written
- * @throws ArgumentError for something else
+ * @param whose - the receiver of the argument, such as `"a Queue"`, for the error message
+ * @param right - an example of correct usage
+ * @throws ArgumentError for any other value
  */
 export function givenClient(given: unknown, whose: string, right: string): Client | undefined {
   if (given === undefined || isClient(given)) return given;
@@ -42,7 +41,7 @@ export function givenClient(given: unknown, whose: string, right: string): Clien
   throw wrongArgument(`the client of ${whose}`, given, `a Client, as in ${right}`);
 }
 
-/** A client and options, each as an argument of its own or both in one object. */
+/** Accepts both `(client, options)` and `({ client, ...options })`. */
 export function withOptions<O extends object>(
   client: Client | (ClientOption & O) | undefined,
   options: O,
@@ -77,7 +76,7 @@ export function setCurrentClient(client: Client): void {
   clients.splice(0, clients.length, ...others, client);
 }
 
-/** Setup functions that have said in this thread what they do in tasks. */
+/** The setup functions that have already printed their notice in this thread. */
 const told = new Set<string>();
 
 /**

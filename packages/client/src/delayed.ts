@@ -1,5 +1,5 @@
-// Calls that are only written down, and the types of all calls: futures may stand wherever the values
-// they stand for may, which fixtures/types.typecheck.ts proves.
+// Implements `delayed()`, and defines the types that allow a future wherever its value is allowed.
+// fixtures/types.typecheck.ts tests these types.
 import type { InspectOptions } from "node:util";
 import { checkOptions, expectKind, type TaskKey } from "@acme/protocol";
 import type { Future } from "./future.js";
@@ -8,7 +8,7 @@ import { RemoteValue } from "./graph/references.js";
 import type { AnyFunction } from "./graph/task-batch.js";
 import { type TaskOptions, taskNames } from "./task-options.js";
 
-/** What is sent and gathered as it is: nobody looks for futures inside. */
+/** Types that are treated as a whole and not searched for nested futures. */
 type Whole =
   | ((...args: never[]) => unknown)
   | ArrayBufferView
@@ -44,8 +44,8 @@ export type ArgumentLists<A extends readonly unknown[]> = {
 };
 
 /**
- * What is given, if it is what a function wants; else that, so that the compiler names it. Types of
- * parameters that say none come from what is given, all others from the function.
+ * `Given` if it is assignable to `Wanted`; otherwise `Wanted`, so that the compiler's error names it. This
+ * lets unannotated parameters take their types from the arguments.
  */
 export type Fitting<Given, Wanted> = [Given] extends [Wanted] ? Given : Wanted;
 
@@ -55,7 +55,7 @@ export type ParametersFor<P extends readonly unknown[]> = [
   ...Defaults,
 ];
 
-/** The same for a function that is given one entry of each list. */
+/** The parameters of a function that receives one entry of each list. */
 export type ParametersForLists<P extends readonly ArrayLike<unknown>[]> = [
   ...{ -readonly [K in keyof P]: Gathered<P[K][number]> },
   ...Defaults,
@@ -85,8 +85,8 @@ export type Gathered<T, Missing = never> =
               : T;
 
 /**
- * What `scatter` makes of one value: a future per field of a plain object, else one future. Types do
- * not tell plain objects from others, but those of classes have methods.
+ * The result of `scatter`: a future per field for a plain object, and otherwise one future. TypeScript
+ * cannot identify plain objects, so any object with methods counts as a class instance.
  */
 export type Scattered<T> = T extends Whole
   ? Future<T>

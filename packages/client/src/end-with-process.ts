@@ -1,5 +1,4 @@
-// Closes clients when the program has nothing left to do, so that what was started for them ends in
-// good order. Knows no more of a client than that it can be closed.
+// Closes clients when the event loop has drained, so that their clusters shut down cleanly.
 
 interface Closable {
   close(): Promise<void>;
@@ -7,7 +6,7 @@ interface Closable {
 
 const closing = new Set<Closable>();
 
-/** Closes it when nothing else keeps the process alive, unless {@link forget} comes first. */
+/** Closes the client when nothing else keeps the process alive. {@link forget} undoes this. */
 export function endWithProcess(client: Closable): void {
   if (closing.size === 0) process.on("beforeExit", closeAll);
   closing.add(client);

@@ -1,5 +1,5 @@
-// What can go wrong for someone who uses a client, each with a literal code and the fields to act
-// on. Errors of the user's own functions arrive as they were thrown, not wrapped in these.
+// The client's error classes, each with a literal `code`. Errors thrown by the user's own functions are not
+// wrapped in these.
 import { AcmeError, type Death } from "@acme/protocol";
 
 export { ArgumentError, WorkersNotStartedError } from "@acme/protocol";

@@ -1,5 +1,5 @@
-// A handle on the result of a task. Deliberately not thenable: an `await` that fetches gigabytes
-// by accident is worse than a call of `result()`.
+// Implements `Future`, a handle to a task's result. It is deliberately not thenable, so that a stray
+// `await` cannot fetch gigabytes by accident.
 import type { InspectOptions } from "node:util";
 import { displayAs } from "@acme/cluster";
 import { checkOptions, type TaskKey, wrongArgument } from "@acme/protocol";
@@ -14,14 +14,14 @@ import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
 import { failureOf, openValue, valueOfRecord } from "./values.js";
 
-/** What a future holds on to; shared with the registry that releases dropped futures. */
+/** A future's internal state. It outlives the future, so that the finalization registry can release it. */
 class Hold {
   readonly session: Session;
   readonly submission: Submission;
   readonly index: number;
   readonly ticket: Ticket = { held: this };
   released = false;
-  /** Submissions that have it among their arguments and have not left yet. */
+  /** The number of unsent submissions that have this future as an argument. */
   loans = 0;
 
   constructor(session: Session, submission: Submission, index: number) {
@@ -41,18 +41,23 @@ class Hold {
     this.letGoIfUnused();
   }
 
-  /** The program has the future no more. */
+  /** Called after the future has been garbage-collected. */
   onDropped(wasForced: boolean): void {
     const release = (): void => {
       this.release();
       this.session.noteDropped();
     };
-    // Our collection is for memory: it must not end a task, such as one that saves a checkpoint.
+    // A forced collection only serves to free memory, so let the task finish: it may be saving a
+    // checkpoint.
     if (wasForced) this.whenDone(() => queueMicrotask(release), false);
     else release();
   }
 
-  /** @param isAwaited - the program waits; if that is a task, it leaves its slot */
+  /**
+   * Calls `done` once the task has settled, and returns a function that stops waiting.
+   *
+   * @param isAwaited - whether the program is waiting; if the program is itself a task, it then secedes
+   */
   whenDone(done: () => void, isAwaited: boolean): () => void {
     let isStopped = false;
     let unwatch: (() => void) | undefined;
@@ -82,14 +87,14 @@ class Hold {
 }
 
 /**
- * The futures among the arguments of one submission. Packing takes a while, and a release that reached the
- * scheduler before the calls would cancel them.
+ * Keeps the futures among a submission's arguments alive until it is sent. Packing takes time, and a
+ * release that reached the scheduler first would cancel the calls.
  */
 export class Loans {
   #holds: Set<Hold> | undefined;
   #hasEnded = false;
 
-  /** @returns false if it was released before it was first asked for */
+  /** Borrows a future. Returns false if it was released before this submission first borrowed it. */
   take(hold: Hold): boolean {
     if (this.#holds?.has(hold)) return true;
     if (hold.released) return false;
@@ -101,7 +106,7 @@ export class Loans {
     return true;
   }
 
-  /** The calls have left, or never will. */
+  /** Ends all loans, after the calls have been sent or have failed. */
   end(): void {
     for (const hold of this.#holds ?? []) {
       hold.loans -= 1;
@@ -177,7 +182,7 @@ export class Future<T = unknown> extends RemoteValue {
     return this.key;
   }
 
-  /** @internal Resolves when the call was handed over, or cannot be: its key alone comes sooner. */
+  /** @internal Resolves once the call has been passed to the core or has failed, later than `submitted`. */
   async handedOver(): Promise<void> {
     await this.#hold.submission.done;
   }
@@ -254,7 +259,7 @@ export class Future<T = unknown> extends RemoteValue {
     return `Future <${status}, ${this.#key ?? "being packed"}>`;
   }
 
-  /** @internal Among arguments it stands for its value. */
+  /** @internal Advice for the error shown when a task returns a future. */
   get [Symbol.for("acme.advice")]() {
     return "return its value: await future.result()";
   }
@@ -264,7 +269,7 @@ export class Future<T = unknown> extends RemoteValue {
     return this.#key ?? "a future that is being serialized";
   }
 
-  /** @internal Its key for use as an argument, or what has to end before it has one. */
+  /** @internal Returns the key to use in an argument, or a promise that resolves once the key is usable. */
   override keyFor(session: Session, loans?: Loans): string | Promise<void> {
     const { submission, released } = this.#hold;
     if (this.#hold.session !== session) {
@@ -286,7 +291,7 @@ export class Future<T = unknown> extends RemoteValue {
     return this.#hold.record;
   }
 
-  /** @internal Resolves when there is a record. @throws what kept the call from being packed */
+  /** @internal Returns the future's record once it exists. @throws the error that prevented packing */
   async posted(): Promise<FutureRecord> {
     const { submission, released } = this.#hold;
     if (released) throw new FutureUseError(`${this.describe()} was released`);
@@ -328,8 +333,10 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /**
-   * @internal Calls back once, and never at once. A promise would keep whoever has stopped waiting.
-   * @returns how to stop it
+   * @internal Calls `done` once, asynchronously, when the task has settled. Unlike a promise handler, the
+   * callback can be removed, so abandoned waits do not leak.
+   *
+   * @returns a function that removes the callback
    */
   whenDone(done: () => void): () => void {
     return this.#hold.whenDone(done, true);
@@ -346,7 +353,7 @@ export function futuresOf<F extends Future>(call: string, given: F | Iterable<F>
   return handlesOf(call, given, (each) => each instanceof Future);
 }
 
-/** The same, where keys may stand for futures. @throws ArgumentError */
+/** Like {@link futuresOf}, but also accepts keys. @throws ArgumentError */
 export function keysLike(call: string, given: KeyLike | Iterable<KeyLike>): KeyLike[] {
   return handlesOf(call, given, (each) => each instanceof Future || typeof each === "string");
 }
@@ -374,7 +381,7 @@ displayAs(Future, (future) => ({
   summary: `${future.status}, ${future.describe()}`,
 }));
 
-/** Gives futures up. A cancellation that overtook its graph would concern nothing. */
+/** Cancels futures. Waits for their graphs to be sent, since an earlier cancellation would have no effect. */
 export async function cancelFutures(
   session: Session,
   futures: readonly Future[],

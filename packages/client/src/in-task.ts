@@ -1,9 +1,8 @@
-// What code may ask of the task that it runs in: its slot for others, and the cluster that runs it.
-// Users' functions call this where they run, so that nothing else is loaded here; what it means for
-// others is decided by the worker and the scheduler.
+// Lets code inside a task free its slot and find the cluster that runs it. User functions load this module
+// on workers, so keep its imports small.
 import { type ClusterAccess, runningTask } from "@acme/runtime/task";
 
-/** Where the cluster is that runs a task, and what lets its own tasks in. */
+/** The address and credentials of the cluster that runs a task. */
 export interface TaskCluster extends ClusterAccess {
   /** Key of the task. */
   readonly task: string;
@@ -19,7 +18,7 @@ export async function clusterOfTask(): Promise<TaskCluster | undefined> {
   return task && cluster?.address ? { ...cluster, task: task.key } : undefined;
 }
 
-/** Tells the executor of a task, if there is one, of an open client. @returns how to say that it is closed */
+/** Notifies the current task's executor, if any, of an open client. Returns a function to call on close. */
 export const holdExecutor = (): (() => void) | undefined => runningTask()?.hold?.();
 
 /**

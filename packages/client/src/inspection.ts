@@ -1,5 +1,5 @@
-// Questions to the scheduler about tasks and workers, and the requests that change workers. Replies
-// keep dask's shapes, as maps and arrays.
+// Queries the scheduler about tasks and workers, and retires, restarts or waits for workers. Replies keep
+// Dask's structure.
 import { setTimeout as delay } from "node:timers/promises";
 import {
   checkOptions,
@@ -36,7 +36,7 @@ export async function keysOf(
 /** Options of scheduler queries: `timeoutMs` (default 30 s) and `signal`. */
 export type AskOptions = CallOptions;
 
-/** A question that is answered at once, or not at all. */
+/** Sends a query that the scheduler should answer immediately, with a default timeout. */
 export function ask(
   session: Session,
   request: SchedulerCall,
@@ -46,7 +46,6 @@ export function ask(
   return session.call(request, { ...options, timeoutMs: options.timeoutMs ?? clientLimits.askMs });
 }
 
-/** One request about some keys. */
 export async function askAboutKeys<T>(
   session: Session,
   op: string,
@@ -58,7 +57,6 @@ export async function askAboutKeys<T>(
   return reply as unknown as Map<string, T>;
 }
 
-/** One request about some workers. */
 export async function askAboutWorkers<T>(
   session: Session,
   op: string,
@@ -172,7 +170,7 @@ const retiringNames = Object.keys({
   ...ofWaiting,
 } satisfies All<RetireOptions>);
 
-/** Addresses of the workers that left. */
+/** Retires workers and returns their addresses. */
 export async function retireWorkers(session: Session, options: RetireOptions): Promise<string[]> {
   checkOptions(retiringNames, options);
   const { workers, names, n, closeWorkers = true, ...limits } = options;
@@ -237,7 +235,7 @@ export async function waitForWorkers(
   }
 }
 
-/** What those who start workers have told the scheduler; dask's is told nothing. */
+/** Returns the pending workers that cluster managers have announced. Dask's scheduler reports none. */
 async function expectedWorkers(session: Session, options: CallOptions) {
   const identity = (await session.call({ op: "identity", n_workers: 0 }, options)) as WireMap;
   const own = identity.get("acme");

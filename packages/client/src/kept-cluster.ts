@@ -1,28 +1,28 @@
-// The clusters of a detached run, whose jobs outlive the process that submitted them: what the run and the
-// package for batch systems tell each other. Only types.
+// The interfaces between a detached run and `@acme/jobqueue`. A detached run's jobs outlive the process
+// that submitted them.
 
-/** @internal A cluster whose jobs outlive this process, for the next one that starts it under this name. */
+/** @internal A cluster whose jobs outlive this process. The next process to use the name adopts them. */
 export interface KeptCluster {
   readonly name: string;
   /** Where its jobs are recorded. */
   readonly folder: string;
-  /** The process that starts it; never stored. */
+  /** The process that starts the cluster. This field is never stored. */
   readonly keeper?: JobKeeper | undefined;
 }
 
-/** @internal The process of a detached run that starts a cluster, as that cluster sees it. */
+/** @internal The interface through which a cluster reaches the detached run's process that started it. */
 export interface JobKeeper {
   /** Name of the run, and of its first cluster. */
   readonly runName: string;
-  /** False: it submits the jobs that are missing and starts no scheduler. */
+  /** Whether this process coordinates. If not, it only submits missing jobs and starts no scheduler. */
   readonly coordinates: boolean;
-  /** Arguments of Node that come before a job's name and its worker's command; undefined: jobs only compute. */
+  /** The Node arguments that precede a job's name and worker command. Undefined if jobs only run workers. */
   readonly launcher: readonly string[] | undefined;
-  /** What a job with a launcher needs besides the memory of its worker. */
+  /** The memory that a job with a launcher needs in addition to its worker's. */
   readonly coordinatorBytes?: number | undefined;
-  /** The job that it runs in; undefined on the submitting machine. */
+  /** The job in which this process runs. Undefined on the submitting machine. */
   readonly ownJob?: { readonly name: string; readonly hasWorker: boolean } | undefined;
-  /** The coordinator before it, if there was one. `hasWorker`: it left while the worker of its job went on. */
+  /** The previous coordinator, if any. `hasWorker` is true if its job's worker kept running after it exited. */
   readonly predecessor?:
     | { readonly job: string | undefined; readonly hasWorker?: boolean | undefined }
     | undefined;
@@ -32,27 +32,27 @@ export interface JobKeeper {
   isSupervised?(): boolean;
   /** How many calls of the run have ended. */
   endedCalls(): number;
-  /** Ends this process if another one has taken the run over. */
+  /** Exits this process if another process has taken over the run. */
   exitIfDisplaced(): void;
   /** False once the run is ending. */
   maySubmit(): boolean;
   onDemand(cluster: string, demand: JobDemand): void;
 }
 
-/** @internal How many jobs a cluster needs, and what keeps it from having them. */
+/** @internal How many jobs a cluster needs and has, and why more cannot be submitted. */
 export interface JobDemand {
   readonly wanted: number;
-  /** Of its jobs, those that wait or run, and those that have workers. */
+  /** `live` counts the pending and running jobs, and `working` the jobs that have workers. */
   readonly live: number;
   readonly working: number;
   readonly obstacle: SubmitObstacle | null;
-  /** How many jobs it had when a full quota last refused one more. */
+  /** How many jobs the cluster had when a submission was last rejected by a quota. */
   readonly quota?: number | undefined;
 }
 
 /** @internal Why no job is being submitted. */
 export interface SubmitObstacle {
-  /** `failing`: jobs ended without progress, and the next ones follow after a pause; `given-up`: none follow. */
+  /** `failing` means that jobs ended without progress and are retried after a pause; `given-up` ends retries. */
   readonly kind: "quota" | "unanswered" | "refused" | "failing" | "given-up";
   /** What the batch system said, or how the last job ended. */
   readonly text: string;
@@ -66,38 +66,38 @@ export interface RunJob {
   /** Undefined for a job without a worker. */
   readonly cluster: string | undefined;
   readonly mayCoordinate: boolean;
-  /** `held`: also a job that is suspended. `running`: also one that is starting or completing. */
+  /** `held` includes suspended jobs. `running` includes jobs that are starting or completing. */
   readonly state: "pending" | "held" | "running" | "ended";
-  /** It waits for something that will not come. */
+  /** Whether the job waits for a condition that can never be met. */
   readonly isHopeless: boolean;
-  /** It cannot start under the current limits or permissions, which an administrator may restore. */
+  /** Whether current limits or permissions keep the job from starting. An administrator may change them. */
   readonly isBlocked?: boolean | undefined;
-  /** It has ended, and the queue names no other cause than its time limit. */
+  /** Whether the job has ended and the queue reports no cause other than its time limit. */
   readonly mayHaveTimedOut?: boolean | undefined;
-  /** The job whose end it waits for. */
+  /** The job that must end before this job starts. */
   readonly after: string | undefined;
   /** Undefined unless it was cancelled. */
   readonly cancelledBy: "run" | "user" | undefined;
   readonly submittedMs: number | undefined;
-  /** When it ends at the latest. */
+  /** The latest time at which the job will end. */
   readonly endMs: number | undefined;
-  /** Its state, and why it waits or ended. */
+  /** A description of the job's state and the reason for it. */
   readonly text: string;
 }
 
 /** @internal The batch jobs of one detached run. */
 export interface RunJobs {
-  /** Jobs can coordinate: they run shell scripts, and one can wait for the end of another. */
+  /** Whether jobs can act as coordinators, which requires shell scripts and job dependencies. */
   readonly mayCoordinate: boolean;
   /** Submits a job that runs only the launcher. @returns its name */
   submitCandidate(job: CandidateJob): Promise<string>;
-  /** Submits what one of its clusters lacks of so many jobs; the keeper hears how that went. */
+  /** Submits jobs until the cluster has the given number, and reports the outcome to the keeper. */
   replenish(cluster: string, jobs: number, keeper: JobKeeper): Promise<void>;
-  /** Those that the queue knows. */
+  /** Lists the run's jobs that are known to the queue. */
   list(): Promise<readonly RunJob[]>;
-  /** Resolves when they have left the queue. */
+  /** Cancels the matching jobs, and resolves when they have left the queue. */
   cancel(which: (job: RunJob) => boolean): Promise<void>;
-  /** @returns the cluster of a job that the batch system has killed for its memory; else undefined */
+  /** Returns the job's cluster if the job was killed for exceeding its memory, and otherwise undefined. */
   killedForMemory(job: string): Promise<string | undefined>;
 }
 

@@ -1,12 +1,11 @@
-// What options there are, and what they may say. Each file declares the names of its own beside them:
-// no option is known here.
+// Helpers for validating options. Each file lists its own option names next to their type.
 import { inspect } from "node:util";
 import { ArgumentError } from "./errors.js";
 
-/** Names of all options of one kind: the compiler sees that none is missing. */
+/** Used with `satisfies` to have the compiler check that a list of option names is complete. */
 export type All<Options> = Record<keyof Options, true>;
 
-/** For an option that has only a few values. @throws ArgumentError */
+/** Rejects a value that is not one of an option's choices. @throws ArgumentError */
 export function refuseOther(option: string, value: unknown, choices: readonly unknown[]): void {
   if (value === undefined || choices.includes(value)) return;
   const wanted = choices.map((choice) => inspect(choice)).join(" or ");

@@ -4,53 +4,53 @@ const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
 export const clientLimits = Object.freeze({
-  /** Bytes of arguments after which a new slab begins; a slab lives while one of its tasks does. */
+  /** The target size of a slab of arguments. The scheduler keeps a slab as long as any of its tasks. */
   slabBytes: 256 * KiB,
-  /** Tasks in one slab, so that a map without arguments still frees memory as it goes. */
+  /** The maximum tasks per slab, so that a map with tiny arguments still frees memory as it progresses. */
   slabTasks: 16_384,
-  /** Slabs of at least this many tasks may be larger than `slabBytes`: one argument may be huge. */
+  /** Slabs are not split below this many tasks, even if a huge argument makes one exceed `slabBytes`. */
   slabTasksMin: 64,
-  /** Tasks in one graph update; a larger graph goes as several. */
+  /** The maximum tasks per graph update. Larger graphs are split. */
   graphUpdateTasks: 25_000,
-  /** Keys that one message desires or releases, and that leave in one document. */
+  /** The maximum keys per message, and per batch of messages. */
   keysPerMessage: 25_000,
-  /** Bytes of arguments that further calls add to the first of a graph update. */
+  /** The maximum argument bytes per graph update, not counting its first call. */
   graphUpdateBytes: 64 * MiB,
-  /** A buffer of this size is compared with its last copy before another one is made. */
+  /** Buffers of at least this size reuse their last copy if they are unchanged. */
   comparedBytes: 2 ** 16,
-  /** Bytes that may wait to go to the scheduler: all that a program submits before it awaits anything. */
+  /** The size of the send queue, which must hold everything that a program submits before it awaits. */
   queuedBytes: 2 ** 40,
-  /** Bytes of graphs kept for a scheduler that takes the place of another; older ones are dropped. */
+  /** The total size of graphs kept for a replacement scheduler. The oldest are dropped first. */
   recipeBytes: 1024 * MiB,
-  /** From this size on these graphs share one copy of a template, and a map sends it only once. */
+  /** Templates of at least this size are shared between kept graphs, and sent only once per map. */
   sharedTemplateBytes: 4 * KiB,
-  /** What a key of theirs counts as. */
+  /** The estimated size of a key in a kept graph. */
   keyBytes: 64,
-  /** Containers nested inside each other in which futures are looked for. */
+  /** How deeply nested structures are searched for futures. */
   nestingDepth: 200,
   /** Keys in one gather request. */
   gatherKeys: 4_096,
-  /** Bytes asked of one worker in one message, which it holds twice; one larger value goes alone. */
+  /** The bytes fetched from a worker per request, which it holds twice. A larger result is fetched alone. */
   gatherBytes: 16 * MiB,
-  /** Largest value that comes with the report that its task has finished, and stays with its future. */
+  /** The largest result that is sent inline when its task finishes, and kept with its future. */
   keptValueBytes: 64 * KiB,
-  /** To connect with a worker; what takes longer goes through the scheduler. */
+  /** The timeout for connecting to a worker, after which data goes through the scheduler. */
   workerConnectMs: 2_000,
-  /** How long a worker that did not answer is left alone. */
+  /** How long to avoid a worker that did not respond. */
   workerSilenceMs: 60_000,
-  /** How often the scheduler is asked whether it still has the workers that are waited for. */
+  /** How often to ask the scheduler whether the workers of pending transfers are still alive. */
   workerLookMs: 2_000,
-  /** Values on their way to or from a worker are given up when no byte has moved for so long. */
+  /** How long a transfer to or from a worker may stall before it is abandoned. */
   transferMs: 300_000,
-  /** Garbage is collected to find dropped futures when what futures retain has grown by so much … */
+  /** The minimum growth, in bytes, of the memory retained by futures before a collection is forced. */
   gcGrowthBytes: 128 * MiB,
-  /** … and by this share. */
+  /** The minimum relative growth before a collection is forced. Both minimums must be reached. */
   gcGrowthShare: 0.5,
-  /** Such collections wait until they take this share of the time, unless the program submits more. */
+  /** The fraction of time that forced collections may take, unless the program keeps submitting. */
   gcTimeShare: 0.05,
-  /** What a finished task counts as there, beside its value. */
+  /** The estimated memory that a finished task retains, apart from its result. */
   gcTaskBytes: 8 * KiB,
-  /** Gathers of one key that may fail before its value is given up. */
+  /** How many gathers of a key may fail before its result is reported as lost. */
   failedGathers: 10,
   /** Wait before a failed gather is repeated; doubles up to the maximum. */
   gatherBackoffMs: 20,
@@ -58,55 +58,55 @@ export const clientLimits = Object.freeze({
   heartbeatMs: 5_000,
   heartbeatMinMs: 500,
   heartbeatMaxMs: 60_000,
-  /** How long a lost connection is being restored before everything pending is given up. */
+  /** How long to try reconnecting before the client closes and cancels its pending futures. */
   reconnectMs: 300_000,
   reconnectBackoffMs: 50,
   reconnectBackoffMaxMs: 1_000,
   reconnectTryMs: 5_000,
   connectMs: 30_000,
-  /** How often it is looked for a scheduler that has not announced itself. */
+  /** How often to check for the contact file of a scheduler that is starting. */
   contactPollMs: 200,
-  /** For the answer to a question about tasks and workers. */
+  /** The default timeout for queries about tasks and workers. */
   askMs: 30_000,
-  /** The same for `health()`, which is asked by whoever wants to know whether to wait. */
+  /** The default timeout of `health()`, whose callers need a quick answer. */
   healthMs: 1_000,
-  /** For a worker to tell its versions. */
+  /** The timeout for a worker to report its versions. */
   versionsMs: 10_000,
-  /** How often it is looked whether results are still waited for that keep the process alive. */
+  /** How often an unref'd client checks whether awaited results must still keep the process alive. */
   awakeLookMs: 200,
-  /** How long `close()` waits for the scheduler to say goodbye. */
+  /** How long `close()` waits for the scheduler's confirmation. */
   closeMs: 1_000,
-  /** How long the connection of a task's client stays open for that of the next task in its thread. */
+  /** How long a task's scheduler connection stays open for reuse by the next task in the same thread. */
   keptConnectionMs: 5_000,
-  /** Bytes of values in one scatter request: a worker can spill none of them before it has all. */
+  /** The target size of a scatter request. A worker cannot spill any of it until all has arrived. */
   scatterBytes: 16 * MiB,
-  /** Requests of one scatter that are under way: with one, large values take a fifth longer. */
+  /** Concurrent requests per scatter. With only one, large values take 20% longer. */
   scatterParts: 2,
-  /** With so much under way to one worker, or through the scheduler, more has to wait, … */
+  /** The scattered bytes in flight to one worker or the scheduler at which further requests wait. */
   scatteringBytes: 24 * MiB,
-  /** … unless it is this small. */
+  /** Requests up to this size are exempt from `scatteringBytes`. */
   smallScatterBytes: 64 * KiB,
-  /** After a scatter has failed, until its keys are released. */
+  /** The delay before the keys of a failed scatter are released. */
   scatterReleaseMs: 500,
-  /** How often `waitForWorkers` asks. */
+  /** The polling interval of `waitForWorkers`. */
   waitForWorkersPollMs: 100,
-  /** It asks why there are no more once in so many times. */
+  /** The number of polls after which `waitForWorkers` also asks why workers are missing. */
   waitForWorkersWhyLooks: 10,
-  /** A scheduler that is to say when the time of a wait is up may be so late; then the client says it. */
+  /** How late the scheduler may be in reporting a timeout before the client times out by itself. */
   lateAnswerMs: 5_000,
-  /** After so long without a word of its client a lease is lost, as with dask. */
+  /** How long a lease lasts without a refresh, as in Dask. */
   leaseTimeoutMs: 30_000,
-  /** Requests of one op that wait at the scheduler for one variable, queue, event or semaphore. */
+  /** Concurrent blocking requests per operation on one variable, queue, event or semaphore. */
   waitingPerName: 4,
-  /** Connections for such requests; more of them wait for one. */
+  /** The maximum number of connections for blocking requests. Further requests queue. */
   waitingConnections: 1_024,
-  /** Messages kept for the next connection while there is none. */
+  /** The maximum number of messages queued while disconnected. */
   owedMessages: 10_000,
-  /** Different warnings that one client gives. */
+  /** The maximum number of distinct warnings per client. */
   warnings: 1_000,
-  /** Texts of Python functions that one client keeps on the cluster. */
+  /** How many Python function sources a client keeps on the cluster. */
   pythonSources: 256,
-  /** An idle client lets go of them when it has used none for this long, or twice as long. */
+  /** An idle client releases its Python sources after one to two intervals of this length. */
   pythonSourcesMs: 5_000,
   /** Cluster providers that may be registered. */
   clusterProviders: 64,

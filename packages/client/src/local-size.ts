@@ -1,5 +1,4 @@
-// How many workers this machine starts, so that only as many calls run at once as fit on it.
-// Must not know how they are started.
+// Sizes a local cluster so that the calls running at once fit the machine's CPUs, memory and GPUs.
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { LocalClusterOptions } from "@acme/cluster";
@@ -12,7 +11,7 @@ import type { ProvideOptions } from "./provide-options.js";
 export interface Machine {
   readonly cpus: number;
   readonly memoryBytes: number;
-  /** As `CUDA_VISIBLE_DEVICES` names them. */
+  /** The GPU ids, as used in `CUDA_VISIBLE_DEVICES`. */
   readonly gpus: readonly string[];
 }
 
@@ -24,7 +23,7 @@ export function thisMachine(): Machine {
   return { cpus: availableParallelism(), memoryBytes: machineMemoryBytes(), gpus };
 }
 
-/** @internal Resources of a worker for calls of different sizes: its bytes, and how many calls may run at once. */
+/** @internal The worker resources that limit calls of different sizes: memory, and concurrent calls. */
 export const localResources = { memory: "call-memory", calls: "calls" } as const;
 
 /** @throws NoClusterError if not even one call fits */
@@ -55,7 +54,7 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
   if (wish.callsDiffer && memPerWorker === undefined) return wholeMachine(wish, machine);
   const calls = Math.min(fit, Math.max(wanted ?? 1, machine.cpus));
   const nWorkers = Math.min(wanted ?? calls, calls);
-  // Calls in the threads of one worker would not keep to their own GPUs.
+  // With GPUs, run one call per worker, because threads cannot be restricted to separate GPUs.
   const callsEach = gpus > 0 ? 1 : Math.max(1, Math.floor(calls / Math.max(1, nWorkers)));
   const devices = (k: number) => machine.gpus.slice(k * gpus, (k + 1) * gpus);
   return {
@@ -66,7 +65,7 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
   };
 }
 
-/** One worker, since any fixed division of the machine would leave room unused beside calls of some size. */
+/** Uses one worker for calls of different sizes, since any fixed split of the machine would waste capacity. */
 function wholeMachine({ workers, needs }: ProvideOptions, machine: Machine): LocalClusterOptions {
   const slots = needs?.cpus === undefined ? (workers ?? machine.cpus) : machine.cpus;
   return {

@@ -1,5 +1,4 @@
-// What is asked of a cluster that is started for somebody who names none.
-// Must not know which providers there are.
+// The options with which a cluster is requested from a cluster provider.
 import type { Reader } from "@acme/runtime/text";
 import type { KeptCluster } from "./kept-cluster.js";
 import type { All } from "./known-options.js";
@@ -41,7 +40,7 @@ export interface ProvideOptions extends JobWish {
   readonly needs?: CallNeeds | undefined;
   /** Number of workers; undefined leaves it to the provider. */
   readonly workers?: number | undefined;
-  /** @internal The most workers that a cluster may grow to which starts without a number of them. */
+  /** @internal The maximum number of workers, if `workers` is not given. */
   readonly mostWorkers?: number | undefined;
   /** Number of calls to run, and so the most workers that are useful. */
   readonly calls?: number | undefined;
@@ -59,7 +58,7 @@ export interface ProvideOptions extends JobWish {
   readonly interactive?: boolean | undefined;
   /** Estimates a worker's memory need by running a few calls locally, if that is possible. */
   readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
-  /** Name for the jobs, unless the user or the configuration has given one: that of the mapped function. */
+  /** The default job name: the mapped function's name. The user or the configuration can override it. */
   readonly jobName?: string | undefined;
   /** @internal */
   readonly kept?: KeptCluster | undefined;
@@ -67,11 +66,14 @@ export interface ProvideOptions extends JobWish {
   readonly coordinatorBytes?: number | undefined;
   /** Whether the cluster will be closed immediately, so that its jobs need not be waited for. */
   readonly isTrial?: boolean | undefined;
-  /** @internal The map has other clusters too: no worker is waited for, and with `workers: 0` none is asked for. */
+  /**
+   * @internal Whether the map has other clusters too. If so, the provider does not wait for a worker, and
+   * `workers: 0` submits no job.
+   */
   readonly isOneOfSeveral?: boolean | undefined;
-  /** @internal Shared by the clusters of a map, which note when the time or the dependency of its jobs has come. */
+  /** @internal Records, for all clusters of a map, that the jobs' start time or dependency has been reached. */
   readonly delayedStart?: { hasCome: boolean } | undefined;
-  /** @internal `needs` are those of the largest call, and several smaller ones may run in its place. */
+  /** @internal Whether calls differ in size. If so, `needs` describes the largest call. */
   readonly callsDiffer?: boolean | undefined;
   /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
   readonly neededBy?: string | undefined;

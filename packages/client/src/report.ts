@@ -1,5 +1,5 @@
-// Records what a cluster does while a function runs: the scheduler makes the page, here it becomes a file.
-// Dask's own scheduler makes its own page. What is on either is not known here.
+// Implements `Client.report`: has the scheduler (acme's or Dask's) record activity while a function runs,
+// and writes the resulting page to a file.
 import { constants } from "node:fs";
 import { access, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
@@ -39,7 +39,7 @@ export async function report<T>(session: Session, file: string, run: () => T): P
   return value;
 }
 
-/** Before a long computation, not after it. */
+/** Checks the path up front, so that the error does not come after a long computation. */
 async function assertWritable(path: string): Promise<void> {
   const folder = dirname(path);
   try {
@@ -52,7 +52,7 @@ async function assertWritable(path: string): Promise<void> {
 }
 
 interface Recording {
-  /** Seconds since the epoch, for schedulers that do not know when it began. */
+  /** The start in seconds since the epoch, for schedulers that do not track it. */
   readonly start: number;
   readonly last_count: number;
   readonly code: string;
@@ -65,13 +65,13 @@ async function begin(session: Session, path: string, run: () => unknown): Promis
     const number = await asked(session, path, { op: "start_performance_report" });
     return { ...recording, last_count: Number(number) };
   }
-  // Dask's own scheduler records runs once somebody has asked for them.
+  // Dask's scheduler starts recording the task stream on the first request for it.
   await asked(session, path, { op: "get_task_stream", start: 0, stop: 0 });
   return recording;
 }
 
 async function write(session: Session, path: string, recording: Recording): Promise<void> {
-  // Dask's own pages load their scripts from the network unless they are told to hold them.
+  // Without `inline`, Dask's page would load its scripts from the network.
   const request = { op: "performance_report", ...recording, mode: "inline" };
   const page = await asked(session, path, request);
   if (typeof page !== "string") throw new ReportError(path, "the scheduler gave no page");

@@ -1,5 +1,5 @@
-// Puts values on workers without a task, and gives futures for them: straight to the workers where
-// they can be reached, else through the scheduler, which then decides who gets what.
+// Implements `Client.scatter`. Values go directly to reachable workers, and otherwise through the
+// scheduler.
 
 import { randomUUID } from "node:crypto";
 import {
@@ -67,7 +67,7 @@ async function scatterValues(
   if (workers !== undefined)
     expectKind(["the option workers", workers], "texts", '{ workers: ["name"] }');
   if (session.isDask) return scatterToDask(session, values, options);
-  // As they are, without copies of large buffers: nobody waits for them once this has ended.
+  // Large buffers are not copied, because they have been sent by the time this function returns.
   const { refOf } = new ReferenceNames({ name: refuseRemote });
   const encoded = await encodeValues(values, { refOf });
   const keys = options.hash
@@ -88,13 +88,13 @@ async function scatterValues(
   return sendBatches(session, batches, options);
 }
 
-/** The values of one request. With hashes a key may be there more than once. */
+/** The values of one request. With `hash`, `keys` may contain duplicates. */
 interface ScatterBatch {
   readonly data: Map<TaskKey, Serialized>;
   readonly keys: TaskKey[];
 }
 
-/** Either all are kept, or none. */
+/** Sends all batches. If one fails, the others are released. */
 async function sendBatches(
   session: Session,
   batches: readonly ScatterBatch[],
@@ -116,7 +116,7 @@ async function sendBatches(
   throw errors[0];
 }
 
-/** As every worker reads it there. */
+/** Scatters through Dask's scheduler, as pickles, which both kinds of worker can read. */
 async function scatterToDask(
   session: Session,
   values: readonly unknown[],
@@ -138,14 +138,14 @@ async function send(
   try {
     const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
     if (left.size > 0) {
-      // Those that wait for certain workers hold up no others.
+      // Use one queue per worker set, so that requests waiting for specific workers do not block others.
       const place = `scheduler ${options.workers ?? ""}`;
       await inTurn(session, { ...options, place, bytes: bytesOf(left) }, (timeoutMs) =>
         throughScheduler(session, left, { ...options, timeoutMs }),
       );
     }
   } catch (error) {
-    // The key of a hash may be that of another scatter, which is under way.
+    // Do not release hashed keys, which a concurrent scatter may also use.
     if (!options.hash) releaseLater(session, keys);
     throw error;
   }
@@ -154,8 +154,8 @@ async function send(
 }
 
 /**
- * The scheduler may have done its part of a scatter that failed, and would keep the keys as long as this
- * client lives. Later, because the request is on another connection and could be overtaken.
+ * Releases the keys of a failed scatter, which the scheduler might otherwise keep until the client closes.
+ * The delay keeps the release from overtaking the request, which uses another connection.
  */
 function releaseLater(session: Session, keys: readonly TaskKey[]): void {
   const release = () => {
@@ -165,10 +165,10 @@ function releaseLater(session: Session, keys: readonly TaskKey[]): void {
 }
 
 /**
- * Sends values when not too many are under way to the same place. A worker that is behind with spilling
- * answers late, which only helps if the rest waits here.
+ * Limits the bytes in flight to one destination. This provides backpressure: a worker that is behind with
+ * spilling replies late, and further values wait here.
  *
- * @param give - is told the time that is left
+ * @param give - sends the values; receives the remaining timeout
  * @throws WaitTimeoutError, the signal's reason
  */
 async function inTurn<T>(
@@ -194,7 +194,7 @@ async function throughScheduler(
     timeoutMs,
     signal,
   }: Omit<ScatterOptions, "workers"> & {
-    /** null: dask's word for all. */
+    /** Dask's scheduler expects null for all workers. */
     readonly workers?: readonly string[] | null | undefined;
   },
 ): Promise<void> {
@@ -223,8 +223,8 @@ async function scatterDirect(
   peers: WorkerPeers,
   { workers, broadcast, ...options }: ScatterOptions,
 ): Promise<Map<TaskKey, Serialized>> {
-  // Before they are given: a worker tells of what it was given, and the scheduler has what it does
-  // not know of removed. It also lets go of them should this client vanish half way.
+  // Register the keys before sending the values, because the scheduler deletes unknown data that a worker
+  // reports. This also lets it free the keys if the client disconnects halfway.
   const request = {
     op: "place_data",
     client: session.id,

@@ -1,5 +1,4 @@
-// What a client can connect to, and how each is turned into an address with its security. It
-// connects to nobody.
+// Defines the targets that a client can connect to, and resolves each to an address and credentials.
 
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
@@ -40,9 +39,9 @@ export interface ClusterHandle {
 export interface JobTime {
   readonly job: string;
   readonly startMs: number;
-  /** When its first worker connected; undefined if that was before this coordinator's time. */
+  /** When the job's first worker connected. Undefined if that was before this coordinator started. */
   readonly readyMs?: number | undefined;
-  /** Later than the start plus the time limit if the job was suspended. */
+  /** When the job will time out. This is later than start plus walltime if the job was suspended. */
   readonly endMs: number;
   readonly walltimeMs: number;
 }
@@ -52,21 +51,21 @@ export type JobEnd = { readonly limit: "memory" } | ({ readonly limit: "time" } 
 
 /** @internal What a map needs of the batch jobs that it has started. */
 export interface BatchJobs {
-  /** Of each worker; undefined if none is asked for. */
+  /** The memory requested per worker, if any. */
   readonly memoryBytes: number | undefined;
-  /** Those of all jobs that are queued, running or leaving. */
+  /** The number of workers in all jobs that are queued, running or shutting down. */
   readonly workers: number;
   /** Resolves with the reason if the cluster gives up submitting before it has had a worker. */
   readonly failedStart: Promise<string>;
-  /** From now on keeps a job for each task that is left; by default at least one, at most as many as at first. */
+  /** Starts scaling to one job per remaining task; by default between 1 and the initial number of jobs. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
   /** A call on this worker was killed for memory, which the batch system may report only when the job ends. */
   noteKill(worker: string): void;
-  /** Whether the job of a lost worker was killed at one of its limits. */
+  /** Returns the limit for which a lost worker's job was killed, or undefined if there was none. */
   endOf(worker: string): Promise<JobEnd | undefined>;
-  /** Of a connected worker's job; undefined if the queue has not reported it. */
+  /** Returns the times of a connected worker's job, or undefined if the queue has not reported them. */
   timeOf(worker: string): JobTime | undefined;
-  /** Jobs from the time of an earlier coordinator that may be running calls, and whose workers have not returned. */
+  /** Jobs of an earlier coordinator that may be running calls, but whose workers have not reconnected. */
   readonly withoutWorkers: readonly string[];
   /** Keeps these tasks from starting elsewhere until that job has ended or its worker has returned. */
   reserve(job: string, keys: readonly string[]): Promise<void>;
@@ -106,23 +105,23 @@ export interface ConnectOptions {
 export interface Contact {
   readonly address: string;
   readonly security: Security | undefined;
-  /** Its dashboard as of now; null: nobody here knows. */
+  /** Returns the current dashboard, or null if it is unknown. */
   readonly dashboard: () => Dashboard | null;
-  /** Where it is now; undefined where the target is an address. */
+  /** Looks up the scheduler's current address. Undefined if the target is a fixed address. */
   readonly locate?: () => Promise<string>;
-  /** What is left of the time to connect. */
+  /** The remaining connection timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 interface Search {
-  /** Security that the caller brings: then none is looked for. */
+  /** Credentials to use instead of searching for them. */
   readonly security?: Security | undefined;
   /** How long to wait for a scheduler that has not announced itself; default: not at all. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What is missing as long as a scheduler has not started. */
+/** The error codes that can mean that the scheduler has not started yet. */
 const notYet = ["CONTACT_FILE", "NO_CREDENTIALS", "CLUSTER_NOT_FOUND"];
 
 /**
@@ -156,7 +155,7 @@ export async function findContact(
   }
 }
 
-/** All others may be elsewhere the next time. */
+/** Whether the target is an address. Any other target may resolve differently after a restart. */
 const isFixed = (target: ConnectTarget): boolean =>
   typeof target === "string" && target.includes(":");
 
@@ -186,7 +185,7 @@ async function lookUp(
   return { address, security: given, dashboard: unknown };
 }
 
-/** One whose scheduler is elsewhere may be known by its directory. */
+/** Returns a getter for a cluster's dashboard. For a remote scheduler, it reads the cluster directory. */
 async function dashboardFrom(cluster: ClusterHandle): Promise<Contact["dashboard"]> {
   if (cluster.dashboardLink !== null) {
     return () => {
@@ -207,13 +206,13 @@ const contactOf = (access: Access): Contact => ({
   dashboard: () => dashboardIn(access.directory),
 });
 
-/** A scheduler that was started anew has another port. */
+/** Reads the contact file each time, because a restarted scheduler has a different port. */
 function dashboardIn(directory: ClusterDirectory | undefined): Dashboard | null {
   const contact = directory?.contact() ?? null;
   return contact && dashboardOf(contact, (directory as ClusterDirectory).token);
 }
 
-/** Not before they are needed: most programs start a cluster of their own. */
+/** Loaded lazily, because most programs start their own cluster. */
 const credentials = () => import("@acme/credentials");
 
 async function inCluster(name: string, given: Security | undefined): Promise<Contact> {
@@ -221,7 +220,7 @@ async function inCluster(name: string, given: Security | undefined): Promise<Con
   return { ...contact, security: given ?? contact.security };
 }
 
-/** What a cluster of this user has announced goes before what is set for all addresses. */
+/** Finds the credentials for an address. The user's cluster directories take precedence over the settings. */
 async function atAddress(
   address: string,
   warn: (text: string) => void,
@@ -235,7 +234,7 @@ async function atAddress(
     return contactOf(accessByAddress(address));
   } catch (error) {
     if (!isAcmeError(error, "NO_CREDENTIALS")) throw error;
-    // Tasks know the cluster that runs them, also where, or before, it is one of those of this user.
+    // A task has its own cluster's credentials, even if no cluster directory lists that cluster.
     const own = await clusterOfTask();
     const security = own?.address === address ? own.security : configuredSecurity(warn);
     if (security === undefined || !address.includes("://")) throw error;
@@ -254,12 +253,12 @@ function configuredSecurity(warn: (text: string) => void): Security | undefined 
   return readSecurity(files, warn);
 }
 
-/** The cluster object that a target is; undefined for addresses, names and files. */
+/** Returns the target if it is a cluster object, and otherwise undefined. */
 export function handleOf(target: ConnectTarget | undefined): ClusterHandle | undefined {
   return typeof target === "object" && "schedulerAddress" in target ? target : undefined;
 }
 
-/** The cluster that runs a task, as that task connects to it; it ends nothing but itself. */
+/** Returns a handle for the cluster that runs the current task. Closing the handle does nothing. */
 export const handleFor = ({ address, security }: TaskCluster): ClusterHandle => ({
   schedulerAddress: address,
   security,

@@ -1,5 +1,4 @@
-// How tasks are to run, as users say it, and as it goes on the wire. What a worker must have for
-// it is the scheduler's decision.
+// Defines and validates the scheduling options of tasks, and converts them to their wire format.
 import { inspect } from "node:util";
 import type { ConstraintSpec } from "@acme/protocol";
 import { ArgumentError } from "./errors.js";
@@ -60,15 +59,14 @@ export const ofTasks = {
   signal: true,
 } satisfies All<TaskOptions>;
 
-/** Names of those of one task. */
 export const taskNames = Object.keys(ofTasks);
 
 export const ofLimits = { timeLimitMs: true, maxPending: true } satisfies All<CallLimits>;
 
 /**
- * What a batch of calls with these options has in common.
+ * Validates task options and converts them to batch options.
  *
- * @throws ArgumentError for a value that no task can have
+ * @throws ArgumentError for an invalid value
  */
 export function batchOptions(options: TaskOptions): BatchOptions {
   check(options);
@@ -83,7 +81,7 @@ const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (val
 const isAmount = (value: unknown): boolean => Number.isFinite(value) && (value as number) >= 0;
 const isText = (value: unknown): boolean => typeof value === "string";
 
-/** What the scheduler would refuse to read, and with it the connection. */
+/** The checks for each option. The scheduler would close the connection on an invalid value. */
 const rules: readonly [keyof (TaskOptions & CallLimits), (value: unknown) => boolean, string][] = [
   ["retries", isCount, "a whole number of at least 0"],
   ["priority", (value) => Number.isFinite(value), "a number"],
@@ -112,7 +110,7 @@ function check(options: TaskOptions & CallLimits): void {
 
 function constraintOf(options: TaskOptions): ConstraintSpec | null {
   const { workers, ranks } = options;
-  // A team has a slot and one of these for each of its processes.
+  // A team has one slot and one `MPI` resource per rank.
   const resources = ranks === undefined ? options.resources : { MPI: ranks, ...options.resources };
   const fields: [keyof ConstraintSpec, unknown][] = [
     ["workers", typeof workers === "string" ? [workers] : workers],

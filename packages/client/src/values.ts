@@ -1,5 +1,5 @@
-// Fetches the values of records, one or many at a time, tells why a record has none, and opens
-// what came, without a copy where nobody else has the bytes.
+// Waits for the results of future records, and decodes results and errors. Buffers are copied only if they
+// are shared.
 
 import { inflateSync } from "node:zlib";
 import {
@@ -18,11 +18,11 @@ import { clientLimits } from "./limits.js";
 import type { DeliveredValue, FutureRecord, ValueWaiter } from "./shell/future-record.js";
 import type { IfGivenUp } from "./shell/limited.js";
 
-/** Who brings values: the session of a client. */
+/** The session methods needed to fetch results. */
 interface ValueSource {
   /** @throws ClientClosedError */
   assertOpen(): void;
-  /** Somebody waits for a task that has not ended. */
+  /** Called before waiting for an unfinished task. */
   waits(): void;
   want(records: readonly FutureRecord[]): void;
 }
@@ -40,24 +40,24 @@ export function valueOfRecord(
   });
 }
 
-/** Has the waiter told, now or later. */
+/** Requests a record's result. The waiter may be called synchronously. */
 export function askForValue(session: ValueSource, record: FutureRecord, waiter: ValueWaiter): void {
   if (startWaiting(session, record, waiter)) session.want([record]);
 }
 
-/** @returns whether the value is still to be asked for */
+/** Registers a waiter. Returns true if the caller must request the result. */
 function startWaiting(session: ValueSource, record: FutureRecord, waiter: ValueWaiter): boolean {
   if (record.status === "error" || record.status === "cancelled") {
     waiter.failed();
     return false;
   }
-  // Nobody would fetch it any more.
+  // A closed client would never deliver the result.
   session.assertOpen();
   if (!record.isSettled) session.waits();
   return record.addWaiter(waiter);
 }
 
-/** Why there is no value; for a record that is not finished. */
+/** Returns the error that explains why a record has no result. */
 export function failureOf(record: FutureRecord): Error {
   const { key, failure, cancelled, lostBecause, givenUp } = record;
   if (givenUp !== null) return givenUp;
@@ -66,7 +66,7 @@ export function failureOf(record: FutureRecord): Error {
   return new LostDataError(key, lostBecause ?? "no reason is known");
 }
 
-/** The value itself: each caller's own. A promise only if a module must be loaded for it. */
+/** Decodes a result into a value that the caller owns. Returns a promise only if a module must be loaded. */
 export function openValue({ value, isShared }: DeliveredValue): unknown {
   const { frames } = value;
   if (!value.isAcme) return openPython(value, isShared);
@@ -74,33 +74,33 @@ export function openValue({ value, isShared }: DeliveredValue): unknown {
   return decodeValue(frames, { copyBuffers: !isOurs });
 }
 
-/** Arrays may be views of what came, if nobody else has it. */
+/** Decodes a Python result. Its arrays may be views of the received frames, unless those are shared. */
 function openPython(value: Serialized, isShared: boolean): unknown {
   const own = value.frames.map((frame) => (!isShared && isAlone(frame) ? frame : frame.slice()));
   return readPython(new Serialized(value.header, own), inflate);
 }
 
-/** Received by itself: not one of many in a buffer, and too large to be kept with its future. */
+/** Whether a frame needs no copy: it fills its whole buffer, and is too large to be cached in its future. */
 function isAlone({ byteLength, buffer }: Uint8Array): boolean {
   return byteLength === buffer.byteLength && byteLength > clientLimits.keptValueBytes;
 }
 
-// Brings the values of many records, each as it comes: one request and one promise for all of them,
-// since a promise for each costs more than the rest of its way through the client.
+// `collect` waits for many records with one request and one promise, since a promise per result would cost
+// more than all the client's other work for that result.
 
-/** Is told of each record by its place; what it throws ends the waiting. */
+/** Receives each record's outcome with its index. Throwing from a method ends the wait. */
 export interface Collector {
   value(index: number, value: unknown): void;
   /** The task has no value. */
   failed(index: number, error: Error): void;
-  /** There is a value, but it cannot be opened here. */
+  /** The task has a result, but it cannot be decoded here. */
   unreadable(index: number, error: Error): void;
 }
 
 /**
- * Resolves when the collector was told of every record.
+ * Passes the outcome of every record to the collector, then resolves.
  *
- * @throws what the collector threw, ClientClosedError
+ * @throws any error from the collector; ClientClosedError
  */
 export function collect(
   session: ValueSource,
@@ -126,7 +126,7 @@ export function collect(
         reject(error);
       }
     };
-    // The collector is told after the batch that brought a value: it may ask the client for more.
+    // Call the collector after the current batch, because it may call back into the client.
     const later = (tell: Tell) => {
       if (due.push(tell) === 1) queueMicrotask(tellAll);
     };
@@ -180,7 +180,7 @@ function remoteError(key: string, exception: RemoteBytes, traceback: RemoteBytes
   return fields === undefined ? pythonError(key, exception, traceback) : plainError(key, fields);
 }
 
-/** What Python raised, or that it cannot be read. */
+/** Decodes a Python exception, or returns a TaskError if that fails. */
 function pythonError(key: string, exception: RemoteBytes, traceback: RemoteBytes | null): Error {
   try {
     return readPythonException(exception, traceback);
@@ -193,7 +193,7 @@ function pythonError(key: string, exception: RemoteBytes, traceback: RemoteBytes
   }
 }
 
-/** An error that a scheduler or worker made itself: code, message and perhaps a stack. */
+/** Decodes an error that the scheduler or a worker raised itself, rather than user code. */
 function plainError(key: string, fields: ReadonlyMap<unknown, unknown>): Error {
   const message = String(fields.get("message") ?? "no message");
   const code = fields.get("code");
@@ -212,8 +212,8 @@ function plainError(key: string, fields: ReadonlyMap<unknown, unknown>): Error {
 }
 
 /**
- * Undoes the compression that Python peers may have been told to use. We ask for none, so that only
- * values that were compressed on the way to somebody else come so.
+ * Decompresses a Python value. This client requests no compression, but may receive values that were
+ * already compressed for another peer.
  */
 const inflate: Inflate = (compression, bytes, maxOutputLength) => {
   if (compression === "zlib") return inflateSync(bytes, { maxOutputLength });

@@ -1,5 +1,4 @@
-// Waiting for many futures: for all, for the first, for each as it comes. No value is fetched
-// here.
+// Implements `wait` and `asCompleted`, which wait for futures without fetching their results.
 import { checkOptions } from "@acme/protocol";
 import { type Future, futuresOf } from "./future.js";
 import { type All, refuseOther } from "./known-options.js";
@@ -49,7 +48,7 @@ export async function wait<F extends Future>(
   const { returnWhen = "ALL_COMPLETED" } = options;
   refuseOther("returnWhen", returnWhen, ["ALL_COMPLETED", "FIRST_COMPLETED", "FIRST_EXCEPTION"]);
   const all = futuresOf("wait()", futures);
-  // Programs call this in a loop, with nearly the same futures: nothing of a call may stay with them.
+  // Always remove the listeners, because programs call this in a loop with mostly the same futures.
   let stop = (): void => {};
   const enough = new Promise<void>((resolve) => {
     if (returnWhen === "ALL_COMPLETED" || all.length === 0) stop = whenAllDone(all, resolve);
@@ -68,7 +67,7 @@ export async function wait<F extends Future>(
 
 const hasFailed = ({ status }: Future): boolean => status === "error" || status === "cancelled";
 
-/** One after the other: most are done by then, and cost nothing. @returns how to stop it */
+/** Waits for futures one at a time, so that most need no listener. Returns a function that stops waiting. */
 function whenAllDone(all: readonly Future[], enough: () => void): () => void {
   let at = 0;
   let stop: (() => void) | undefined;
@@ -81,7 +80,7 @@ function whenAllDone(all: readonly Future[], enough: () => void): () => void {
   return () => stop?.();
 }
 
-/** Until one that counts is done, or all are. @returns how to stop it */
+/** Waits until a matching future is done, or all are. Returns a function that stops waiting. */
 function whenOneDone(
   all: readonly Future[],
   counts: (future: Future) => boolean,
@@ -121,11 +120,11 @@ export function asCompleted<F extends Future>(
 /** An async iterator over futures in completion order; returned by {@link asCompleted}. */
 export class CompletionOrder<F extends Future> implements AsyncIterableIterator<F> {
   readonly #options: WaitOptions;
-  /** The next is the last of `#ready`; `shift` of a long array would move all the others. */
+  /** A queue made of two arrays, since `shift` is slow on long arrays. The next future is last in `#ready`. */
   #ready: F[] = [];
   #later: F[] = [];
   #running = 0;
-  /** Of all who wait in `next`. */
+  /** The callbacks that resume pending `next()` calls. */
   readonly #wakes = new Set<() => void>();
 
   /** @internal */

@@ -1,5 +1,5 @@
-// A program as a function that can be mapped: what to call, with which words, and what comes back.
-// Only describes; it runs where tasks run.
+// Implements `command()`, which wraps an external program as a function that can be mapped. This file
+// validates the options and builds a `CommandSpec`; `@acme/calls` runs it on the workers.
 import { basename } from "node:path";
 import {
   type CommandOutput,
@@ -137,7 +137,7 @@ export function commandInputs(fn: object): number | undefined {
   return spec === undefined ? undefined : inputsNeeded(templatesOf(spec));
 }
 
-/** What a person should know of a program's calls before they are made. */
+/** Returns warnings to show before a program's calls start. */
 export function commandNotes(fn: object, count: number): string[] {
   const spec = specs.get(fn);
   const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
@@ -176,7 +176,7 @@ function check(program: string, args: readonly string[], options: CommandOptions
       (spell) => `${spell("gracePeriodMs")} is ${options.gracePeriodMs}: give ${gracePeriods}`,
     );
   }
-  // Longer ones wrap round in timers, and would end the program at once.
+  // Larger values overflow Node's timers, which would kill the program immediately.
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs < 2 ** 31)) {
     throw new ArgumentError(
       (spell) => `${spell("timeLimitMs")} is ${timeLimitMs}: give milliseconds from 1 to 2^31`,
@@ -189,7 +189,7 @@ export const isGracePeriod = (value: unknown): boolean =>
 
 export const gracePeriods = "milliseconds from 0 up to a day";
 
-/** Numbers of threads and file URLs are easily given as such. */
+/** Rejects options that must be strings. Passing a thread count or a file URL is an easy mistake. */
 function refuseNoText({ env = {}, cwd, stdin, log }: CommandOptions): void {
   const variables = Object.entries(env).map(([name, value]) => [`env.${name}`, value] as const);
   for (const [name, value] of [

@@ -1,4 +1,4 @@
-// What users of programs as tasks get; handed on by the package's own index.
+// The public API for running programs as tasks, re-exported by the package's index.
 
 export type { CommandOutput, CommandValues } from "@acme/calls";
 export {

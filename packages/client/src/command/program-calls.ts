@@ -1,5 +1,5 @@
-// What can be seen of a program's calls before any of them is made: places that nothing fills, and
-// one log for several calls, whose words would be mixed, or lost between machines.
+// Checks a program's calls before any of them starts. Rejects placeholders that no input fills, and log
+// files shared by several calls, whose output would be interleaved or lost.
 
 import {
   type CallFacts,
@@ -41,7 +41,7 @@ function refuseTaskId(spec: CommandSpec, inputs: readonly unknown[]): void {
   );
 }
 
-/** One row of a table may have a gap, which fails its call alone; the first and the last have none. */
+/** Rejects placeholders if both the first and last call cannot fill them. One bad row fails only its call. */
 function refuseUnfilled(
   spec: CommandSpec,
   count: number,
@@ -63,7 +63,7 @@ function refuseUnfilled(
   throw new ArgumentError((problem as Error).message, { cause: problem });
 }
 
-/** Futures have their values only where the call is made. */
+/** Whether a value is plain data. A future's value, for example, is known only on the worker. */
 function isKnown(value: unknown): boolean {
   if (Array.isArray(value)) return value.every(isKnown);
   if (typeof value !== "object" || value === null || isList(value)) return true;
@@ -71,7 +71,7 @@ function isKnown(value: unknown): boolean {
   return value instanceof Date || value instanceof URL || value instanceof Map;
 }
 
-/** As far as they are known before the call. */
+/** Returns stand-in values for the built-in placeholders, for checks before the call runs. */
 const factsOf = (taskId: number): CallFacts => ({
   taskId,
   seed: taskId,
@@ -107,7 +107,7 @@ function refuseSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
 const isSame = ({ text }: { text: string }) =>
   /^\{(?:taskId|seed|seed31|attempt|outputDir)\}$/.test(text);
 
-/** Undefined if the call cannot be made, or has inputs that are not there yet. */
+/** Returns a call's log location, or undefined if its inputs are invalid or not yet available. */
 function pathOf(templates: readonly Template[], inputs: readonly unknown[], index: number) {
   try {
     return templates.map((template) => fillText(template, inputs, factsOf(index))).join("\0");
@@ -118,8 +118,8 @@ function pathOf(templates: readonly Template[], inputs: readonly unknown[], inde
 }
 
 /**
- * What calls seem to write besides, all to one file: `-o out.nii`, `sh -c "fit {0} > out.txt"`. Only
- * the program knows for sure.
+ * Returns a file that all calls appear to write, as in `-o out.nii` or `sh -c "fit {0} > out.txt"`. This is
+ * a guess, since only the program knows what its arguments mean.
  */
 export function sharedOutput({ program, args, cwd }: CommandSpec): string | undefined {
   const words = args.map(templateText);
@@ -136,7 +136,7 @@ export function sharedOutput({ program, args, cwd }: CommandSpec): string | unde
 }
 
 const outputFlag = /^--?(?:o|out|output|outfile|out-file|output-file)$/;
-/** Folders may be shared. */
+/** Matches a fixed name with an extension. Other names may be folders, which calls can share. */
 const fileName = /^[^{}$]*\.\w+$/;
-/** To a file whose name is the same for all; `>>` adds to it. */
+/** Matches `>` with a fixed file name, but not `>>`, which appends. */
 const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|[\s;&|)])/g;

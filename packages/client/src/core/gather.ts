@@ -1,5 +1,5 @@
-// Values that did not come inline: fetched when somebody waits for them, many keys per request,
-// repeated with growing pauses, given up after a named number of failures.
+// Fetches results that were not sent inline, once the program waits for them. Keys are batched into
+// requests, which are retried with backoff up to `clientLimits.failedGathers` times.
 import { type Serialized, type TaskKey, wireKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";
@@ -7,14 +7,14 @@ import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";
 export function wanted(turn: Turn, keys: readonly TaskKey[]): void {
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
-    // Errors and cancels were told when they settled.
+    // Errors and cancellations were already reported through `out.settled`.
     if (entry === undefined || entry.status === "error" || entry.status === "cancelled") continue;
     entry.wanted = true;
     if (entry.status === "finished") deliverOrGather(turn, entry);
   }
 }
 
-/** For a finished entry that somebody waits for. */
+/** Delivers a finished, wanted result if it arrived inline, and otherwise schedules a gather. */
 export function deliverOrGather(turn: Turn, entry: FutureEntry): void {
   const { state, nowMs } = turn;
   if (entry.value !== null) {
@@ -29,7 +29,7 @@ export function deliverOrGather(turn: Turn, entry: FutureEntry): void {
   state.gatherAtMs.set(entry.key, nowMs + pauseMs(entry.failedGathers));
 }
 
-/** Nobody waits for it any more; a gather that runs is ignored when it ends. */
+/** Stops waiting for a result. Its value in any gather in flight will be ignored. */
 export function unwanted(state: ClientState, entry: FutureEntry): void {
   entry.wanted = false;
   entry.gatherId = 0;
@@ -64,14 +64,14 @@ function missing(turn: Turn, entry: FutureEntry): void {
 
 export function gatherFailed(turn: Turn, gatherId: number, message: string): void {
   for (const entry of endGather(turn.state, gatherId)) {
-    // Without a connection it is no fault of the key: asked again once there is one.
+    // A failure while disconnected does not count. The key is requested again after reconnecting.
     if (turn.state.link !== null) entry.failedGathers += 1;
     if (entry.failedGathers > clientLimits.failedGathers) giveUp(turn, entry, message);
     else if (entry.status === "finished") deliverOrGather(turn, entry);
   }
 }
 
-/** Entries that still wait for this request. */
+/** Removes a gather request and returns the entries that were still waiting for it. */
 function endGather(state: ClientState, gatherId: number): FutureEntry[] {
   const keys = state.gathers.get(gatherId) ?? [];
   state.gathers.delete(gatherId);
@@ -97,7 +97,7 @@ export function giveUp(turn: Turn, entry: FutureEntry, message: string): void {
   turn.out.values.push({ key: entry.key, value: null, message });
 }
 
-/** Turns what is due into requests; runs once per step. */
+/** Batches the keys that are due into gather requests. Runs once per step. */
 export function requestGathers(turn: Turn): void {
   const { state, nowMs, out } = turn;
   if (state.gatherAtMs.size === 0) return;

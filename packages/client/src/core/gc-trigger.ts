@@ -1,19 +1,20 @@
-// Decides when to collect garbage in order to find futures that the program has dropped. V8 does not know
-// what they retain on workers. And what they retain here is freed only after a collection, so V8 takes it
-// for alive and waits longer each time: left to itself, a loop of small maps fills gigabytes.
+// Decides when to force a garbage collection to find futures that the program has dropped. V8 cannot see
+// the memory that futures retain on workers. Their local state is freed only after a collection, so V8
+// counts it as live and collects less and less often. Without this, a loop of small maps fills gigabytes.
 import { clientLimits } from "../limits.js";
 
 /**
- * Treats what the futures of one client retain as a heap: a collection is due when it has grown. A program
- * that keeps or releases all its futures pays for few collections.
+ * Triggers a collection when the memory retained by a client's futures has grown enough. A program that
+ * keeps or explicitly releases all its futures triggers few collections.
  */
 export class GcTrigger {
   #thresholdBytes = thresholdAfter(0);
 
   /**
-   * True once each time that the threshold is reached.
+   * Whether to collect now. Returns true at most once each time the threshold is reached.
    *
-   * @param heapBytes - what a collection has to go through; it is not worth that for less
+   * @param heapBytes - returns the heap size; a collection is not worth its cost if futures retain less
+   *   than this
    */
   isDue(retainedBytes: number, heapBytes: () => number): boolean {
     if (retainedBytes < this.#thresholdBytes) return false;
@@ -21,7 +22,7 @@ export class GcTrigger {
     return heapBytes() <= retainedBytes;
   }
 
-  /** A dropped future was released: growth counts from here. */
+  /** Lowers the threshold after a dropped future has been released. */
   shrankTo(retainedBytes: number): void {
     this.#thresholdBytes = Math.min(this.#thresholdBytes, thresholdAfter(retainedBytes));
   }

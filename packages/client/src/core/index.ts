@@ -1,4 +1,4 @@
-// The client core as a whole, for its shell and for the simulator.
+// Exports the client core to its shell and to the simulator.
 
 export { GcTrigger } from "./gc-trigger.js";
 /** @deprecated Use `GatherRequest`. */

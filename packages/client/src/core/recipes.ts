@@ -1,6 +1,6 @@
-// Graphs that this client has sent, each kept as long as somebody may need what it makes: a future of this
-// client, or a later graph. A scheduler that took the place of another one gets them again. One entry per
-// graph, so that a map of 100,000 calls costs no more than its bytes.
+// Keeps submitted graphs ("recipes") so that they can be resent to a replacement scheduler. A graph is kept
+// while a future or a later graph depends on it. There is one entry per graph rather than per task, so a
+// map of 100,000 calls costs only its serialized size.
 import {
   type ClientToScheduler,
   type NativeGraph,
@@ -12,7 +12,7 @@ import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, SentGraph, Turn } from "./state.js";
 import { addTemplates, dropTemplates, releaseTemplate } from "./templates.js";
 
-/** A graph that is about to be sent, with what it needs of earlier ones. */
+/** Numbers a graph that is about to be sent, and records which earlier graphs it depends on. */
 export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   state.lastSequence += 1;
   const needs = new Set<SentGraph>();
@@ -26,7 +26,7 @@ export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   return { sequence, graph: kept, bytes: 0, users: 0, needs: [...needs], isAgain: false };
 }
 
-/** From now on this graph makes the key of a future; null: none does. */
+/** Sets the graph that produces a future's key (null for none), and updates the reference counts. */
 export function setOrigin(state: ClientState, entry: FutureEntry, origin: SentGraph | null): void {
   const before = entry.origin;
   if (origin !== null) origin.users += 1;
@@ -35,7 +35,7 @@ export function setOrigin(state: ClientState, entry: FutureEntry, origin: SentGr
   if (before !== null) leave(state, before);
 }
 
-/** One user less; what nobody needs any more goes, with what only that needed. */
+/** Drops a reference to a graph. An unused graph is removed, along with any graphs that only it needed. */
 function leave(state: ClientState, first: SentGraph): void {
   first.users -= 1;
   if (first.users === 0 && !state.unacknowledged.has(first.sequence)) drop(state, first);
@@ -55,7 +55,7 @@ function drop(state: ClientState, first: SentGraph): void {
   }
 }
 
-/** The scheduler has a graph. */
+/** Handles the scheduler's acknowledgement of a graph, and keeps the graph as a recipe if it is in use. */
 export function graphReceived(turn: Turn, sequence: number): void {
   const { state } = turn;
   const sent = state.unacknowledged.get(sequence);
@@ -89,13 +89,13 @@ const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
   keys.length * clientLimits.keyBytes;
 
 /**
- * What a new connection must hear of graphs: those that were not acknowledged, and all that are kept if
- * the scheduler does not know this client.
+ * Resends the unacknowledged graphs after a reconnect, or all kept graphs if the scheduler does not know
+ * this client.
  */
 export function sendAgain({ state, out }: Turn, isNew: boolean): void {
   if (isNew && state.recipes.size > 0) {
     recallAll(state);
-    // Before the graphs, which may need these.
+    // Request the keys that no kept graph produces first, because the graphs may depend on them.
     const foreign = [...state.futures.values()].filter(isForeign);
     const keys = foreign.map(({ key }) => wireKey(key));
     if (keys.length > 0) out.toScheduler.push({ op: "client-desires-keys", keys, again: true });
@@ -105,17 +105,18 @@ export function sendAgain({ state, out }: Turn, isNew: boolean): void {
     for (const wire of (graph as NativeGraph).external) needed.add(taskKey(wire));
   }
   for (const sent of state.unacknowledged.values()) {
-    // As it was: a later graph may need what was released since. The full set below drops that.
+    // An unacknowledged graph is resent unchanged, since a later graph may need keys that were released
+    // meanwhile. The full set of desires, which the caller sends next, releases those keys.
     if (sent.isAgain) out.toScheduler.push(recipe(state, sent, needed));
     else out.toScheduler.push(graphUpdate(state, sent.sequence, sent.graph as NativeGraph));
   }
 }
 
-/** No graph that is kept makes it: it was scattered, or another client's. */
+/** Whether no kept graph produces the key, as with scattered data or another client's task. */
 const isForeign = ({ status, origin }: FutureEntry): boolean =>
   status !== "cancelled" && (origin === null || origin.graph === null);
 
-/** What was acknowledged is not any more. */
+/** Marks all kept graphs as unacknowledged. */
 function recallAll(state: ClientState): void {
   for (const sent of state.recipes.values()) sent.isAgain = true;
   const all = [...state.recipes, ...state.unacknowledged];
@@ -126,7 +127,7 @@ function recallAll(state: ClientState): void {
   state.receivedSequence = Math.min(state.receivedSequence, first - 1);
 }
 
-/** A graph with what is wanted of it now, and with the failures that this client knows. */
+/** Builds the message that resends a graph, with the keys that are wanted now and the known failures. */
 function recipe(
   state: ClientState,
   { sequence, graph }: SentGraph,
@@ -146,7 +147,7 @@ function recipe(
   return { ...update, again: true, ...(failed.size > 0 ? { failed } : {}) };
 }
 
-/** Tasks of a running task go before those that are as urgent as itself. */
+/** Builds an `update-graph` message. Naming the submitting task ranks the new tasks just above it. */
 export function graphUpdate(
   { submittingTask }: ClientState,
   sequence: number,

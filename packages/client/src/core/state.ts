@@ -1,5 +1,5 @@
-// The state of a client: which futures it has, what it still owes the scheduler, and which gathers
-// run. With all that can happen to it, and what may come of that. Data only: it changes in step.ts.
+// The state, events and outbox of the client core. The state holds the futures, the messages still to be
+// sent to the scheduler, and the gathers in flight. step.ts updates it.
 import {
   assert,
   type ClientId,
@@ -16,60 +16,60 @@ import { clientLimits } from "../limits.js";
 /** The state of a {@link Future}. */
 export type FutureStatus = "pending" | "finished" | "error" | "cancelled" | "lost";
 
-/** One key this client holds on to. Fields after `desires` are null until needed. */
+/** The state of one key for which this client has futures. */
 export interface FutureEntry {
   readonly key: TaskKey;
   status: FutureStatus;
   /**
-   * The latest graph that makes it, null if none of this client does: reports are ignored until the
-   * scheduler has acknowledged that one.
+   * The latest graph of this client that produces the key, or null. Reports about the key are ignored until
+   * the scheduler has acknowledged that graph.
    */
   origin: SentGraph | null;
-  /** The scheduler of this connection keeps it for the sake of this task; null: not counted. */
+  /** The large template that this task keeps alive on the current scheduler. Null if none is tracked. */
   template: KeptTemplate | null;
-  /** How many handles want it; the entry goes when none is left. */
+  /** The number of references ("desires") to the key. The entry is removed when it reaches 0. */
   desires: number;
-  /** The value, when it came inline; then nothing but a cancel takes it away. */
+  /** The result, if it arrived inline. Only a cancellation clears it. */
   value: Serialized | null;
-  /** As the scheduler reported it; it is handed back after a reconnect. */
+  /** The failure reported by the scheduler, kept to pass on to a replacement scheduler. */
   failure: Omit<Extract<SchedulerToClient, { op: "task-erred" }>, "op" | "key"> | null;
-  /** The worker that made a large value. */
+  /** The worker that computed the result, if the result is large. */
   holder: string | null;
-  /** Somebody waits for the value. */
+  /** Whether the program is waiting for the result. */
   wanted: boolean;
-  /** The gather request it is part of, 0 for none. */
+  /** The id of the gather request that is fetching the result, or 0. */
   gatherId: number;
-  /** Gathers that did not bring the value. */
+  /** How many gathers have failed to fetch the result. */
   failedGathers: number;
 }
 
 /** A large template; see `templates.ts`. */
 interface KeptTemplate {
   readonly body: Serialized | null;
-  /** Kept graphs that have it. */
+  /** The number of kept graphs that contain the template. */
   graphs: number;
-  /** Futures whose `template` it is. */
+  /** The number of futures that refer to the template. */
   tasks: number;
 }
 
-/** A graph update, and who may still need what it makes. */
+/** A submitted graph with its reference count. */
 export interface SentGraph {
   readonly sequence: number;
-  /** Null: it is not kept any more. */
+  /** Null once the graph has been dropped. */
   graph: NativeGraph | null;
-  /** What it counts as while it is kept. */
+  /** The graph's share of `recipeBytes`. */
   bytes: number;
-  /** Futures of its keys, and later graphs that need its keys. */
+  /** The number of futures and later graphs that depend on this graph. */
   users: number;
   /** Earlier graphs whose keys it needs. */
   needs: readonly SentGraph[];
-  /** An earlier scheduler had it. */
+  /** Whether an earlier scheduler had already received the graph. */
   isAgain: boolean;
 }
 
 export class ClientState {
   readonly client: ClientId;
-  /** The task that this client is part of, if its cluster runs it. */
+  /** The task in which this client runs, if that task is on the same cluster. */
   readonly submittingTask: WireKey | null;
   /** The connection in use; null while there is none. */
   link: Link | null = null;
@@ -77,12 +77,12 @@ export class ClientState {
   futures = new Map<TaskKey, FutureEntry>();
   /** Graph updates that the scheduler has not acknowledged, by sequence, ascending. */
   unacknowledged = new Map<number, SentGraph>();
-  /** Acknowledged ones that a new scheduler would have to know, by sequence, ascending. */
+  /** Acknowledged graphs that a replacement scheduler would need, by sequence, ascending. */
   recipes = new Map<number, SentGraph>();
   recipeBytes = 0;
   /** The large templates in all these graphs, by id. */
   readonly templates = new Map<string, KeptTemplate>();
-  /** Some were dropped because they took too much, and that was said. */
+  /** Whether the warning about dropping recipes over the size limit has been logged. */
   hasDroppedRecipes = false;
   /** Graph updates count from 0. */
   lastSequence = -1;
@@ -90,11 +90,11 @@ export class ClientState {
   receivedSequence = -1;
   gathers = new Map<number, TaskKey[]>();
   lastGatherId = 0;
-  /** Keys that wait for a gather request, and since or until when. */
+  /** The keys waiting to be gathered, with the earliest time for each request. */
   gatherAtMs = new Map<TaskKey, number>();
   /** Forced cancels made without a connection. */
   owedCancels: TaskKey[] = [];
-  /** What was to be said while there was no connection. */
+  /** Messages queued while disconnected. */
   owedMessages: ClientToScheduler[] = [];
   /** Keys released without a connection, which the scheduler may still hold for this client. */
   owedReleases: TaskKey[] = [];
@@ -127,7 +127,7 @@ export function newEntry(key: TaskKey): FutureEntry {
   };
 }
 
-/** What every handler gets. */
+/** The context that every handler receives during a step. */
 export interface Turn {
   readonly state: ClientState;
   readonly nowMs: number;
@@ -138,13 +138,13 @@ export interface Turn {
 export type Link = number;
 
 /**
- * One change; a step without any means that only time has passed. `desired` and `released` count:
- * a key is released at the scheduler when every desire for it was.
+ * An input to the client core. A step without events only advances time. `desired` and `released` maintain
+ * a reference count per key, and the key is released on the scheduler when it reaches 0.
  */
 export type ClientEvent =
   /**
-   * A graph to run. `desired` are the keys that `graph.desired` names; each counts one desire.
-   * `reusable` are ids of templates that are left out if the scheduler has them.
+   * Submits a graph. `desired` lists the keys of `graph.desired`, and adds a reference to each. `reusable`
+   * lists the ids of templates that can be omitted if the scheduler has them.
    */
   | {
       type: "submitted";
@@ -152,19 +152,19 @@ export type ClientEvent =
       desired: readonly TaskKey[];
       reusable?: ReadonlySet<string>;
     }
-  /** One more desire for each key; a key unknown so far is asked for at the scheduler. */
+  /** Adds a reference to each key. New keys are requested from the scheduler. */
   | { type: "desired"; keys: readonly TaskKey[] }
-  /** One desire less for each key. A key without desires is forgotten here. */
+  /** Drops a reference to each key. A key without references is forgotten. */
   | { type: "released"; keys: readonly TaskKey[] }
-  /** The user gives these up; `force` takes them from other clients too. */
+  /** Cancels the keys. With `force`, they are cancelled for other clients too. */
   | { type: "cancelled"; keys: readonly TaskKey[]; force: boolean }
   /** The value of each key is wanted as soon as it exists; answered once in `out.values`. */
   | { type: "wanted"; keys: readonly TaskKey[] }
-  /** To be said to the scheduler after all that was said before, over whichever connection. */
+  /** Sends a message to the scheduler in order, queuing it while disconnected. */
   | { type: "said"; message: ClientToScheduler }
   /**
-   * Registered at the scheduler over a new connection; the old one, if any, is over. `isNew`: it knows
-   * nothing of this client.
+   * The client has registered over a new connection, which replaces any old one. `isNew` is true if the
+   * scheduler did not know this client.
    */
   | { type: "connected"; link: Link; isNew?: boolean }
   | { type: "disconnected"; link: Link }
@@ -173,24 +173,24 @@ export type ClientEvent =
   | { type: "gathered"; gatherId: number; values: ReadonlyMap<TaskKey, Serialized> }
   /** A gather request could not be carried out at all (connection lost, timeout). */
   | { type: "gather-failed"; gatherId: number; message: string }
-  /** No connection will come any more: everything unsettled is cancelled. */
+  /** The client has closed for good. All unfinished futures are cancelled. */
   | { type: "closed"; reason: string };
 
-// What a step of the client core wants done. The shell (or the simulator) empties it after every
-// step: sends, gathers, resolves promises, and calls step again no later than `wakeAtMs`.
+// The output of a step. After each step, the shell (or the simulator) sends the messages, starts the
+// gathers, resolves promises, and arranges the next step for no later than `wakeAtMs`.
 
-/** A payload as it came: ours, or a bare pickle of a Python peer. */
+/** An undecoded payload: acme's own format, or a pickle from a Python peer. */
 export type RemoteBytes = Serialized | Pickled | Uint8Array;
 
-/** An rpc `gather` of these keys is wanted; answered with `gathered` or `gather-failed`. */
+/** Asks the shell to fetch these keys. The shell replies with `gathered` or `gather-failed`. */
 export interface GatherRequest {
   gatherId: number;
   keys: TaskKey[];
-  /** Of a request for one key: the worker that had it when it was finished, if it is known. */
+  /** The worker that computed the result, if the request has a single key and the worker is known. */
   holder: string | null;
 }
 
-/** A future changed its status. `pending` and `lost` take back what was said before. */
+/** A change of a future's status. `pending` and `lost` undo an earlier outcome. */
 export type Settled =
   | { key: TaskKey; status: "finished"; nbytes?: number | undefined }
   | { key: TaskKey; status: "error"; exception: RemoteBytes; traceback: RemoteBytes | null }
@@ -203,7 +203,7 @@ export type Settled =
 /** The answer to `wanted`, unless the future settled as an error or was cancelled meanwhile. */
 export type Delivered =
   | { key: TaskKey; value: Serialized }
-  /** Given up after a named number of attempts. */
+  /** The result could not be fetched. */
   | { key: TaskKey; value: null; message: string };
 
 /** A log entry of a client; see {@link ConnectOptions.onLog}. */
@@ -217,24 +217,24 @@ export interface ClientLogEntry {
 }
 
 export class ClientOutbox {
-  /** For the connection of the last `connected`, in the order of facts. Empty without one. */
+  /** Messages for the current connection, in order. Empty while disconnected. */
   toScheduler: ClientToScheduler[] = [];
   gather: GatherRequest[] = [];
   settled: Settled[] = [];
   values: Delivered[] = [];
   log: ClientLogEntry[] = [];
-  /** Of the topics that were subscribed to. */
+  /** Events from subscribed topics. */
   events: (readonly [topic: string, event: unknown])[] = [];
-  /** Call `step` again no later than this; Infinity: never. */
+  /** The latest time at which to call `step` again, or Infinity if there is no deadline. */
   wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
 export const newOutbox = (): ClientOutbox => new ClientOutbox();
 
 /**
- * Checks what must hold between the parts of a client's state, both ways. Tests run it after every step.
+ * Checks the invariants and cross-references of the state. Tests run this after every step.
  *
- * @throws ProgramError naming the first promise that is broken
+ * @throws ProgramError naming the first invariant that is violated
  */
 export function validate(state: ClientState): void {
   const inGather = new Map<TaskKey, Set<number>>();

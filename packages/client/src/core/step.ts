@@ -1,5 +1,13 @@
-// The one entry to the client core: applies a batch of events in order, then looks at the clock
-// once. It must not know promises, sockets or what a value is.
+// The client core's state machine. `step` applies a batch of events in order, then starts the gathers and
+// the heartbeat that are due.
+//
+// Invariants:
+// - A key has an entry exactly as long as its reference count (`desires`) is positive.
+// - A report about a key counts only after the key's latest graph has been acknowledged.
+// - Messages from an earlier connection are ignored.
+//
+// Example: graph 0 submits `x`, the program cancels it, and graph 1 submits it again. A `task-erred` for
+// `x` that arrives before graph 1 is acknowledged is about the old task, so the new future stays pending.
 import {
   assert,
   assertNever,
@@ -86,7 +94,7 @@ function apply(turn: Turn, event: ClientEvent): void {
 }
 
 function schedulerMessages(turn: Turn, link: Link, messages: readonly SchedulerToClient[]): void {
-  // What an older connection still brings is void.
+  // Ignore late messages from an earlier connection.
   if (link !== turn.state.link) return;
   for (const message of messages) reported(turn, message);
 }
@@ -97,8 +105,8 @@ function nextWake(state: ClientState): number {
   return wakeAtMs;
 }
 
-// What the program asks for: graphs, desires, releases, cancels. Desires are counted here, so the
-// scheduler hears only of the first and the last one of a key.
+// Requests from the program: submitting, referencing, releasing and cancelling keys. References are counted
+// here, so the scheduler is notified only of a key's first reference and last release.
 
 function submitted(
   turn: Turn,
@@ -106,7 +114,7 @@ function submitted(
 ): void {
   const { state, out } = turn;
   const sent = addGraph(state, graph);
-  // In full: the next connection may be with a scheduler that knows nothing.
+  // Keep the graph with all its templates, because the next connection may be to a new scheduler.
   if (!state.closed) state.unacknowledged.set(sent.sequence, sent);
   for (const key of keys) {
     let entry = state.futures.get(key);
@@ -114,7 +122,7 @@ function submitted(
       entry = newEntry(key);
       state.futures.set(key, entry);
     } else if (entry.status === "cancelled") revive(entry);
-    // What happened to the key before, a restart too, may be undone by this graph.
+    // This graph supersedes earlier reports about the key, including a restart.
     setOrigin(state, entry, sent);
     entry.desires += 1;
   }
@@ -128,7 +136,7 @@ function submitted(
   }
 }
 
-/** A cancelled key that is submitted again is a new future; what was reported of the old is void. */
+/** Resets a cancelled key that is submitted again. */
 function revive(entry: FutureEntry): void {
   entry.status = "pending";
   entry.value = null;
@@ -182,7 +190,7 @@ function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   if (state.link !== null) {
     tellCancelled(turn, known, force);
   } else if (force && !state.closed) {
-    // Without force the missing desire says it all after the next connection.
+    // Only forced cancels are queued. For others, omitting the key from the desires on reconnect is enough.
     for (const key of known) state.owedCancels.push(key);
   }
 }
@@ -201,7 +209,7 @@ function cancelEach(turn: Turn, keys: Iterable<TaskKey>, reason: string, message
   }
 }
 
-/** Sends cancels; the last keys go first, or those before them would make way for them to run. */
+/** Sends cancellations, last keys first. Otherwise the freed threads would start the later tasks. */
 function tellCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const most = clientLimits.keysPerMessage;
   for (let end = keys.length; end > 0; end -= most) {
@@ -210,7 +218,7 @@ function tellCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): vo
   }
 }
 
-/** Sends keys, together with what was said just before if that was the same and is not long. */
+/** Sends keys, appending them to the previous message if it has the same `op` and is not full. */
 function tell(
   turn: Turn,
   op: "client-desires-keys" | "client-releases-keys",
@@ -229,8 +237,8 @@ function tell(
   }
 }
 
-// Connections come and go while futures stay. A new connection hears everything that the scheduler
-// may not know: graphs it did not acknowledge, owed cancels, and the full set of desires.
+// Connections. Futures survive a reconnect, after which the client sends everything that the scheduler may
+// have missed: unacknowledged graphs, queued cancellations, and the full set of desires.
 function connected(turn: Turn, link: Link, isNew: boolean): void {
   const { state, out, nowMs } = turn;
   state.link = link;
@@ -250,7 +258,7 @@ function connected(turn: Turn, link: Link, isNew: boolean): void {
   }
 }
 
-/** The program has something to say that is not about what it wants. */
+/** Sends a general message, or queues it, up to a limit, while disconnected. */
 function said({ state, out }: Turn, message: ClientToScheduler): void {
   if (state.link !== null) out.toScheduler.push(message);
   else if (!state.closed && state.owedMessages.length < clientLimits.owedMessages) {
@@ -271,13 +279,13 @@ function disconnected(turn: Turn, link: Link): void {
   if (state.link !== link) return;
   state.link = null;
   state.nextHeartbeatMs = Number.POSITIVE_INFINITY;
-  // What waits for a gather is found again by its `wanted` at the next connection.
+  // After reconnecting, gathers are rescheduled from the entries' `wanted` flags.
   state.gatherAtMs.clear();
   // Messages of this step were meant for the connection that is gone.
   out.toScheduler.length = 0;
 }
 
-/** The end: what is not there will not come. */
+/** Closes the client: cancels unfinished futures and fails the fetches that are still waiting. */
 function closed(turn: Turn, reason: string): void {
   const { state } = turn;
   if (state.link !== null) disconnected(turn, state.link);
@@ -307,8 +315,8 @@ function heartbeat(turn: Turn): void {
   state.nextHeartbeatMs = nowMs + state.heartbeatIntervalMs;
 }
 
-// What the scheduler says on the stream. A report about a key counts only once the graph that made
-// its future was acknowledged: before that it speaks of an earlier future of the same key.
+// Messages from the scheduler. A report about a key counts only after the key's graph has been
+// acknowledged. Until then it refers to an earlier future with the same key.
 
 const unknownKeyText =
   "the scheduler does not know it, probably after a restart: submit or scatter it again";
@@ -359,7 +367,7 @@ function reported(turn: Turn, message: SchedulerToClient): void {
   }
 }
 
-/** Of an event, which comes with its time. */
+/** Returns the text of a `[time, text]` event. */
 const textOf = (event: unknown): string => String(Array.isArray(event) ? event[1] : event);
 
 const sequenceOf = ({ origin }: FutureEntry): number => origin?.sequence ?? -1;
@@ -418,16 +426,16 @@ function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
   for (const key of message.keys) {
     const entry = concerned(turn.state, key);
     if (entry === undefined) continue;
-    // What is here stays here, and what failed has failed.
+    // Keep a result that arrived inline, and keep an error if the scheduler merely does not know the key.
     const isKept = entry.value !== null || (isUnknown && entry.status === "error");
     if (!isKept) keys.push(entry.key);
   }
   cancelEach(turn, keys, message.reason ?? "", message.msg ?? (isUnknown ? unknownKeyText : ""));
-  // A desire of ours may have been on its way; without this the scheduler would keep to it.
+  // A desire for these keys may still have been in flight, and the scheduler would otherwise retain it.
   tell(turn, "client-releases-keys", keys);
 }
 
-/** Graphs that the scheduler had not seen yet come after the restart and live on. */
+/** Cancels futures after a restart, except those whose graphs reach the scheduler after it. */
 function restart(turn: Turn): void {
   const { futures, receivedSequence } = turn.state;
   const keys: TaskKey[] = [];

@@ -1,5 +1,6 @@
-// The client's table of large templates, by id. The graphs that are kept share one copy of each, and one
-// that the scheduler still has need not be sent again. Small templates go with each graph.
+// Deduplicates large templates (a serialized function with its shared arguments). Kept graphs share one
+// copy of each, and a template that the scheduler still has is not resent. Small templates are sent with
+// every graph.
 import { type NativeGraph, type TaskTemplate, taskKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry } from "./state.js";
@@ -7,7 +8,10 @@ import type { ClientState, FutureEntry } from "./state.js";
 const isLarge = ({ body }: TaskTemplate): boolean =>
   body !== null && body.nbytes >= clientLimits.sharedTemplateBytes;
 
-/** The graph to keep. A function that captures data is packed anew for each call, mostly to the same bytes. */
+/**
+ * Returns the graph with its large templates replaced by shared copies. A function that captures data is
+ * serialized again for each call, usually to the same bytes.
+ */
 export function addTemplates(state: ClientState, graph: NativeGraph): NativeGraph {
   if (!graph.templates.some(isLarge)) return graph;
   const templates = graph.templates.map((template) => {
@@ -20,7 +24,7 @@ export function addTemplates(state: ClientState, graph: NativeGraph): NativeGrap
   return { ...graph, templates };
 }
 
-/** A graph is not kept any more. */
+/** Releases the templates of a graph that is being dropped. */
 export function dropTemplates(state: ClientState, { templates }: NativeGraph): void {
   for (const template of templates) {
     const kept = isLarge(template) ? state.templates.get(template.id) : undefined;
@@ -29,10 +33,11 @@ export function dropTemplates(state: ClientState, { templates }: NativeGraph): v
 }
 
 /**
- * The graph to send, without the templates that the scheduler has for tasks that this client still desires.
- * From now on its own tasks are such tasks.
+ * Returns the graph without the templates that the scheduler still holds for this client's tasks. Also
+ * records that the graph's own tasks now keep those templates alive.
  *
- * @param reusable - ids of templates whose tasks have new keys: for a known key the scheduler keeps nothing
+ * @param reusable - ids of templates whose tasks have new keys; the scheduler keeps no template for a key
+ *   that it already knows
  */
 export function omitSentTemplates(
   state: ClientState,
@@ -54,7 +59,7 @@ export function omitSentTemplates(
   return { ...graph, templates };
 }
 
-/** The scheduler may forget the task of this future, or may never have heard of it. */
+/** Stops relying on this future's task to keep its template alive on the scheduler. */
 export function releaseTemplate(entry: FutureEntry): void {
   if (entry.template !== null) entry.template.tasks -= 1;
   entry.template = null;

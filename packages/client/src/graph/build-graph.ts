@@ -98,7 +98,7 @@ class GraphColumns {
   }
 }
 
-/** Without a language workers of ours are meant. */
+/** Adds the template's language to the constraint. Tasks without a language run on acme workers. */
 function constraintOf({ template, options }: TaskBatch): ConstraintSpec | null {
   return template.lang === undefined
     ? options.constraint
@@ -112,7 +112,7 @@ function wireTemplate(template: PackedTemplate, index: DependencyIndex): TaskTem
   return { id: template.id, name: template.name, body, dependencies: index.of(template) };
 }
 
-/** Values by the text that identifies them, each with its place. */
+/** A list of distinct values, with an index by id. */
 class Interned<T> {
   readonly values: T[] = [];
   readonly #places = new Map<string, number>();
@@ -127,17 +127,16 @@ function sorted(constraint: ConstraintSpec): unknown {
   return [Object.entries(rest).sort(), [...(resources ?? [])].sort()];
 }
 
-// Large graphs go as several updates, so that the scheduler works on other things in between. A
-// task that a later update needs must survive until that one is applied: it is held (desired for
-// that long), and the caller releases it afterwards.
+// A large graph is sent as several updates, so that the scheduler can do other work in between. A task that
+// a later update depends on is "held": desired temporarily, and released by the caller afterwards.
 interface GraphUpdates {
-  /** In the order to send them; `desired` are the keys that count a desire each. */
+  /** The updates in sending order. Each adds a reference to its `desired` keys. */
   readonly updates: { readonly graph: NativeGraph; readonly desired: TaskKey[] }[];
-  /** Desired by the updates only to survive until the last one: release them then. */
+  /** The keys to release after the last update. */
   readonly held: TaskKey[];
 }
 
-/** @param batches - every call after those it needs */
+/** Splits batches into graph updates. Every call must come after its dependencies. */
 export function planUpdates(batches: readonly TaskBatch[]): GraphUpdates {
   const groups = splitGraph(batches);
   const heldOfUpdate =
@@ -164,7 +163,8 @@ function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
     let start = 0;
     for (let i = 0; i < batch.packedArgs.length; i++) {
       const args = batch.packedArgs[i] as PackedValue;
-      // The first goes whatever its size, and those that share its buffers go with it.
+      // An update's first task does not count toward the byte limit, nor do buffers that others share with
+      // it.
       if (tasks > 0) bytes += bytesBeyond(buffers, args);
       if (tasks >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
         updates.at(-1)?.push(...slice(batch, start, i));
@@ -224,7 +224,7 @@ interface Slabs {
   readonly frames: Uint8Array[];
 }
 
-/** @param arguments - never empty */
+/** @param packedArgs - must not be empty */
 function layOutSlabs(packedArgs: readonly PackedValue[]): Slabs {
   const slabTasks = chooseSlabTasks(packedArgs);
   const frames: Uint8Array[] = [];
@@ -245,8 +245,8 @@ function layOutSlabs(packedArgs: readonly PackedValue[]): Slabs {
 }
 
 /**
- * The largest power of two whose slabs stay within the limit. One huge argument must not break up all
- * the others, so it stops at a minimum.
+ * Returns the number of tasks per slab: the largest power of two that keeps slabs within the size limit. It
+ * has a minimum, so that one huge argument does not make all slabs tiny.
  */
 function chooseSlabTasks(packedArgs: readonly PackedValue[]): number {
   let slabTasks: number = clientLimits.slabTasks;
@@ -265,8 +265,8 @@ function fits(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
   return true;
 }
 
-// Which task needs which: from the keys met inside packed values to compressed sparse rows of
-// indices, where indices beyond the graph's own keys name keys outside it.
+// Converts dependency keys to indices, for the graph's compressed sparse rows. Indices past the graph's own
+// keys refer to the `external` list.
 class DependencyIndex {
   readonly external: TaskKey[] = [];
   readonly #own: ReadonlyMap<TaskKey, number>;
@@ -277,7 +277,7 @@ class DependencyIndex {
     this.#own = own;
   }
 
-  /** Indices of the keys met inside a value, each once. */
+  /** Returns the distinct indices of the keys that a value refers to. */
   of(value: PackedValue): number[] {
     if (value.refs.length === 0) return [];
     const found = new Set<number>();
@@ -309,7 +309,7 @@ function dependencyRows(
   return [new Uint8Array(offsets.buffer), new Uint8Array(Uint32Array.from(indices).buffer)];
 }
 
-/** A property of every task: one value as long as all agree, else one per task. */
+/** A per-task property, stored as a single value as long as all tasks have the same. */
 class Column<T> {
   #same: T | undefined;
   #each: T[] | null = null;
@@ -324,12 +324,12 @@ class Column<T> {
     this.#length += count;
   }
 
-  /** One for all, or a list. */
+  /** Returns the common value, or a list with one value per task. */
   dense(): T | T[] {
     return this.#each ?? (this.#same as T);
   }
 
-  /** One for all, or what differs from `standard`, by task. */
+  /** Returns the common value, or the values that differ from `standard` by task index. */
   sparse(standard: T): T | Map<number, T> {
     if (this.#each === null) return this.#same as T;
     const map = new Map<number, T>();

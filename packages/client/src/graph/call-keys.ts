@@ -1,5 +1,5 @@
-// What submit() and map() are given, read as calls: functions checked, lists zipped, keys named.
-// How calls are sent is not known here.
+// Validates the arguments of `submit()` and `map()`, zips argument lists into calls, and generates task
+// keys.
 
 import { hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
@@ -62,7 +62,7 @@ export function mapKeys(
 const hashLength = 32;
 const scratchBytes = 4096;
 
-/** Name in keys of functions that have none. */
+/** The key prefix for anonymous functions. */
 const nameless = "anonymous";
 
 /** Keys `<name>-<hash>` of the calls of one template, from template and argument bytes. */
@@ -78,7 +78,7 @@ export function contentKeys(
     const end = seed.length + document.byteLength;
     let text: string;
     if (frames.length === 1 && end <= scratchBytes) {
-      // One call of the hash costs less than half of three, and this is the case of large maps.
+      // A fast path for large maps: one-shot hashing takes less than half the time of incremental hashing.
       scratch.set(document, seed.length);
       text = hash("sha256", scratch.subarray(0, end), "hex");
     } else {
@@ -91,20 +91,20 @@ export function contentKeys(
 /** A key that no other call has. */
 export const uniqueKey = (name: string): TaskKey => taskKey(`${name}-${randomUUID()}`);
 
-/** Keys of a list of calls that no other list has. */
+/** Returns `count` numbered keys with a unique prefix. */
 export function uniqueKeys(name: string, count: number): TaskKey[] {
-  // Joined, since V8 would go through the many pieces of a sum again for each key.
+  // `join` returns a flat string. With `+`, V8 would traverse the pieces again for each key.
   const prefix = [name, randomUUID(), ""].join("-");
   const keys: TaskKey[] = [];
   for (let i = 0; i < count; i++) keys.push(taskKey(prefix + i));
   return keys;
 }
 
-/** Keys of one graph become those of one computation of it. */
+/** Returns a function that makes a graph's keys unique to one computation. */
 export function freshKeys(): (key: TaskKey) => TaskKey {
   const computation = randomUUID();
   return (key) => taskKey(`${key}-${computation}`);
 }
 
-/** The name of a function as it stands in keys and in the dashboard. */
+/** The function name shown in keys and on the dashboard. */
 export const functionName = (fn: { readonly name: string }): string => fn.name || nameless;

@@ -1,5 +1,5 @@
-// From a function and the arguments of its calls to bytes: one template for all calls, and the arguments of
-// each. This is the plain way; Python, commands and MPI have packers of their own (`packers.ts`).
+// Serializes ("packs") calls of a JavaScript function into one shared template and the arguments of each
+// call. Python functions, commands and MPI have their own packers; see packers.ts.
 import {
   type EncodedTemplate,
   encodeItems,
@@ -11,30 +11,30 @@ import {
 import { type NameRemote, ReferenceNames, RemoteValue } from "./references.js";
 import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./task-batch.js";
 
-/** What packing needs to know of the client and the graph that the calls are for. */
+/** The client and graph state that packing needs. */
 export interface PackContext {
   readonly name: NameRemote;
-  /** The values were taken earlier, with what functions had captured then. */
+  /** An earlier copy of the arguments and captured variables, to pack instead of their current values. */
   readonly snapshot?: Snapshot | undefined;
-  /** Of a graph or a map, whose calls all see the captured values of one moment. */
+  /** A cache for one graph or map, so that all its calls see the same captured values. */
   readonly templates?: TemplateCache | undefined;
-  /** Of a map with a run folder: the texts that its calls run. */
+  /** The module sources stored in the run folder, if the map has one. */
   readonly stored?: StoredModules | undefined;
-  /** Packs JavaScript functions for a scheduler that does not take them in the plain way. */
+  /** Overrides how JavaScript functions are packed, as needed for Dask's scheduler. */
   readonly packFunction?: Pack | undefined;
-  /** Is told of calls that need a team of so many MPI processes. */
+  /** Called with the team size when calls need MPI processes. */
   readonly onRanks?: ((ranks: number) => void) | undefined;
 }
 
 /** Packs calls of one function. @throws FunctionShipError, FutureUseError, PythonValueError */
 export type Pack = (calls: CallsToPack, context: PackContext) => Promise<PackedCalls>;
 
-/** By function and number of arguments. */
+/** Templates by function and number of arguments. */
 export type TemplateCache = Map<AnyFunction, Map<number, Promise<TemplateAttempt>>>;
 
 interface TemplateAttempt {
   readonly template: EncodedTemplate;
-  /** The template is void until these have ended, and is to be made again then. */
+  /** If not empty, the template is invalid and must be rebuilt after these promises resolve. */
   readonly waitFor: ReadonlySet<Promise<void>>;
 }
 
@@ -44,8 +44,8 @@ export function packCalls(calls: CallsToPack, context: PackContext): Promise<Pac
 }
 
 /**
- * Repeats an attempt to pack until all futures inside have keys. The calls get values as these are now,
- * also in later attempts.
+ * Retries packing until all futures in the calls have keys. Retries use a snapshot, so they do not see
+ * later changes to the arguments.
  */
 export async function packWhenNamed<C extends CallsToPack>(
   calls: C,
@@ -71,7 +71,7 @@ export async function packWhenNamed<C extends CallsToPack>(
 
 async function packOnce(calls: CallsToPack, context: PackContext): Promise<PackingAttempt> {
   const names = new ReferenceNames(context);
-  // Both begin at once, so that both see the values of this moment.
+  // Start both synchronously, so that both see the same values.
   const [packedArgs, { template, waitFor }] = await Promise.all([
     encodeItems(calls.ownArgs, names),
     templateOf(calls, context),

@@ -1,5 +1,5 @@
-// Functions that are not sent as plain JavaScript, or whose calls have rules of their own, register a packer
-// when they are made: those of `python()` and `command()`. Nothing here knows what they do.
+// A registry of packers for functions that need special serialization or checks. `python()` and `command()`
+// register the functions that they create.
 
 import { type Pack, packCalls } from "./pack.js";
 import type { AnyFunction } from "./task-batch.js";
@@ -7,19 +7,19 @@ import type { AnyFunction } from "./task-batch.js";
 /** How the calls of one function are sent. */
 export interface Packer {
   readonly pack: Pack;
-  /** Refuses a map that cannot go well, before anything is submitted. @throws ArgumentError */
+  /** Rejects a map that is certain to fail, before anything is submitted. @throws ArgumentError */
   readonly checkMap?: (calls: MapCalls) => void;
   /** Why a team of MPI processes cannot call the function. */
   readonly whyNoRanks?: (ranks: number) => string;
 }
 
-/** The calls of a map, before they are made. */
+/** The calls of a map, as seen before submission. */
 export interface MapCalls {
-  /** Each has a `{taskId}` of its own, as in a map. */
+  /** Whether each call has its own `{taskId}`. */
   readonly areNumbered: boolean;
-  /** Infinity: as many as come. */
+  /** The number of calls, or Infinity if it is not known in advance. */
   readonly count: number;
-  /** Undefined where inputs come only when they are read. */
+  /** Returns a call's arguments. Undefined if the inputs are read lazily. */
   readonly argumentsOf: ((index: number) => readonly unknown[]) | undefined;
 }
 

@@ -1,5 +1,5 @@
-// Recognises what stands for a remote value inside arguments (futures, delayed calls, `ref("x")`)
-// while values are being packed. How each is named is told by whoever packs.
+// Finds references to remote values (futures, delayed calls, `ref("x")`) while arguments are packed, and
+// copies and deduplicates large buffers.
 import { expectKind } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import type { Snapshot } from "@acme/serialize";
@@ -12,7 +12,7 @@ export abstract class RemoteValue {
   /** Returns a short description for messages. */
   abstract describe(): string;
 
-  /** @internal Its key among the arguments of a client's calls, or what has to end before it has one. */
+  /** @internal Returns the key to use in an argument, or a promise that resolves once the key is usable. */
   keyFor(_session: unknown, _loans?: unknown): string | Promise<void> {
     throw new FutureUseError(
       `${this.describe()} has no meaning here: compute it with the graph it belongs to`,
@@ -54,12 +54,12 @@ export function ref(key: string): KeyReference {
   return new KeyReference(key);
 }
 
-/** Names a remote value, or gives what has to end before it can be named. */
+/** Returns a remote value's key, or a promise to await before asking again. */
 export type NameRemote = (value: RemoteValue) => string | Promise<void>;
 
 /**
- * One attempt to pack values: `refOf` for the packer, and what the attempt has to wait for. With
- * anything in `waitFor` its result is void and packing is to be repeated.
+ * Resolves references to keys during one packing attempt. If `waitFor` is not empty afterwards, the caller
+ * must discard the result, await those promises and pack again.
  */
 export class ReferenceNames {
   readonly waitFor = new Set<Promise<void>>();
@@ -80,28 +80,29 @@ export class ReferenceNames {
     return "not named yet";
   };
 
-  /** Users may write to their buffers as soon as others run; what shares memory shares its copy. */
+  /** Copies a buffer, since the user may modify it after the next `await`. Equal views share one copy. */
   readonly ownBytes = (bytes: Uint8Array): Uint8Array =>
     this.waitFor.size > 0 || this.snapshot?.owns(bytes.buffer)
       ? bytes
       : this.#copies.getOrMake(bytes, () => copyOf(bytes));
 }
 
-/** For places where remote values make no sense. */
+/** Rejects remote values where they are not allowed. */
 export const refuseRemote: NameRemote = (value) => {
   throw new FutureUseError(`${value.describe()} cannot be used here: give the value itself`);
 };
 
-// Large buffers of many values. They are copied when a call is packed, because they belong to the
-// user, who may write to them afterwards; and each travels once, even when several calls share it.
+// Large buffers are copied when a call is packed, because the user may modify them afterwards. Each is sent
+// only once, even if several calls share it.
 
 /**
- * Only of this turn of the event loop, whose calls leave together. A later call costs the scheduler a copy
- * of its own, and only a copy here makes V8 collect its future soon after the program has dropped it.
+ * The copies made in this turn of the event loop, whose calls are sent together. Later calls do not reuse
+ * them: the scheduler stores another copy anyway, and allocating one here too prompts V8 to collect dropped
+ * futures in time.
  */
 let lastCopies: StretchMap<{ copy?: Uint8Array }> | undefined;
 
-/** A loop that submits the same array a thousand times has one copy of it, until it writes to it. */
+/** Copies a buffer. A loop that submits the same array many times shares one copy while it is unchanged. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   if (bytes.byteLength < clientLimits.comparedBytes) return bytes.slice();
   if (lastCopies === undefined) {
@@ -115,7 +116,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return last.copy;
 }
 
-/** Finds the same stretch of memory again. */
+/** A map keyed by memory range: buffer, offset and length. */
 class StretchMap<T> {
   readonly #ofBuffer = new WeakMap<ArrayBufferLike, Map<string, T>>();
 
@@ -126,7 +127,7 @@ class StretchMap<T> {
   }
 }
 
-/** The same values with copies of their buffers; what shares memory shares its copy. */
+/** Returns the values with their buffers copied. Views of the same memory range share one copy. */
 export function withOwnBuffers<V extends PackedValue>(values: readonly V[]): V[] {
   const copies = new StretchMap<Uint8Array>();
   return values.map((value) => {

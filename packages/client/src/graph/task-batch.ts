@@ -1,10 +1,9 @@
-// What a graph is made from: calls of one template that share their options. Values are packed
-// already; nothing here knows how.
+// The types from which graphs are built: batches of packed calls that share a template and options.
 import type { ConstraintSpec, TaskKey } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
 import type { FunctionWarning } from "@acme/serialize";
 
-/** A value as packed: a document, then large buffers; and the keys of futures met inside. */
+/** A serialized value: a document frame followed by large buffers, and the keys of the futures in it. */
 export interface PackedValue {
   readonly frames: readonly Uint8Array[];
   readonly refs: readonly string[];
@@ -15,15 +14,15 @@ export interface PackedTemplate extends PackedValue {
   readonly id: string;
   readonly name: string;
   /**
-   * The frames are head and tail of a pickle, and memory beside it: for workers of Python, or on a
-   * scheduler of dask's own for workers of ours.
+   * The language of the workers, set only if the template is a pickle. Its frames are then the pickle's
+   * head, tail and out-of-band buffers. `"js"` is for acme workers under Dask's scheduler.
    */
   readonly lang?: "py" | "js" | undefined;
 }
 
 /** What all calls of a batch have in common. */
 export interface BatchOptions {
-  /** null: any worker will do. */
+  /** Null if any worker may run the calls. */
   readonly constraint: ConstraintSpec | null;
   readonly retries: number;
   readonly userPriority: number;
@@ -34,10 +33,10 @@ export interface TaskBatch {
   readonly template: PackedTemplate;
   readonly keys: readonly TaskKey[];
   readonly packedArgs: readonly PackedValue[];
-  /** Whether the client wants these results; others live as long as somebody needs them. */
+  /** Whether the client wants these results. If not, they are kept only while other tasks need them. */
   readonly desired: boolean;
   readonly options: BatchOptions;
-  /** Its keys are new, and its template need not be sent while the scheduler has an earlier task of it. */
+  /** Whether the keys are new, so that the template can be omitted if the scheduler still has it. */
   readonly reusesTemplate?: boolean;
 }
 
@@ -48,7 +47,7 @@ export const packedBytes = (value: PackedValue): number => totalBytes(value.fram
 
 export interface CallsToPack {
   readonly fn: AnyFunction;
-  /** For each call its own arguments, equally many. */
+  /** The arguments of each call. All calls have the same number. */
   readonly ownArgs: readonly (readonly unknown[])[];
   /** Arguments that all calls share, after their own. */
   readonly shared: readonly unknown[];
@@ -60,10 +59,10 @@ export interface PackedCalls {
   readonly warnings: readonly FunctionWarning[];
 }
 
-/** Calls packed once; void, and to be packed again, when what `waitFor` holds has ended. */
+/** The result of a packing attempt. If `waitFor` is not empty, await it and pack again. */
 export interface PackingAttempt extends PackedCalls {
   readonly waitFor: readonly Promise<void>[];
 }
 
-/** A function as users give it. */
+/** Any user function. */
 export type AnyFunction = (...args: never[]) => unknown;

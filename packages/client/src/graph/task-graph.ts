@@ -1,5 +1,5 @@
-// Explicit graphs and delayed calls to batches, every task after those it needs. Tasks that are
-// only needed by others are not desired.
+// Packs explicit graphs and delayed calls into batches in dependency order. Intermediate tasks are not
+// marked as desired.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { Delayed } from "../delayed.js";
 import { ArgumentError } from "../errors.js";
@@ -25,7 +25,7 @@ interface Node {
 /** The key of a task on the cluster, from its key in the graph. */
 type KeyOnCluster = (key: TaskKey) => TaskKey;
 
-/** Everything below the given calls, and the calls themselves. */
+/** Packs delayed calls and all their dependencies. */
 export async function packDelayed(
   roots: readonly Delayed[],
   context: PackContext,
@@ -53,7 +53,8 @@ export async function packDelayed(
   });
   for (let at = 0; at < fresh.length; ) {
     const packing: Promise<TaskBatch[]>[] = [];
-    // Packing finds what is below at once, so that all calls see the values of one moment.
+    // Packing discovers dependencies synchronously. Do not await here, so that all calls see the same
+    // values.
     while (at < fresh.length) {
       const level = fresh.slice(at).map(nodeOf);
       at = fresh.length;
@@ -67,8 +68,10 @@ export async function packDelayed(
 }
 
 /**
- * @param desired - keys whose results are wanted
- * @param onCluster - for keys of the graph; `ref()` may name tasks that are there already
+ * Packs an explicit graph.
+ *
+ * @param desired - the keys whose results are wanted
+ * @param onCluster - renames the graph's own keys; a `ref()` to an existing task is left unchanged
  * @throws ArgumentError for a wanted key that the graph does not have, or a cycle
  */
 export async function packTaskGraph(
@@ -104,9 +107,8 @@ function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
 }
 
 /**
- * Packs like calls together, as those of a map: a chain of promises for each costs more than its packing.
- *
- * @returns a batch for each node, in their order
+ * Returns one batch per node, in order. Similar calls are packed together, because a promise chain per call
+ * would cost more than the packing itself.
  */
 async function packNodes(nodes: readonly Node[], context: PackContext): Promise<TaskBatch[]> {
   const batches = new Array<TaskBatch>(nodes.length);
@@ -129,7 +131,7 @@ async function packNodes(nodes: readonly Node[], context: PackContext): Promise<
   return batches;
 }
 
-/** Places of the nodes that have one function, and equally many arguments and ranks. */
+/** Groups node indices by function, number of arguments and number of ranks. */
 function likeCalls(nodes: readonly Node[]): number[][] {
   const byFunction = new Map<AnyFunction, Map<string, number[]>>();
   for (const [at, { fn, args, options }] of nodes.entries()) {
@@ -142,7 +144,7 @@ function likeCalls(nodes: readonly Node[]): number[][] {
   return [...byFunction.values()].flatMap((byShape) => [...byShape.values()]);
 }
 
-/** Depth first without recursion, so that a chain of any length is fine. */
+/** Sorts batches topologically. Uses no recursion, so that long chains cannot overflow the stack. */
 function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
   const sorted: TaskBatch[] = [];
   const state = new Map<TaskKey, "open" | "done">();

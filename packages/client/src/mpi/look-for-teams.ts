@@ -1,10 +1,10 @@
-// Looks whether anybody can make calls of several MPI processes. They wait for a team all the same, since
-// one may still come; but whoever has forgotten to start any should not wait in silence.
+// Warns when calls need more MPI ranks than any team has. The calls keep waiting, since a team may still
+// join.
 import { isAcmeError } from "@acme/protocol";
 import { schedulerInfo } from "../inspection.js";
 import type { Session } from "../shell/session.js";
 
-/** The largest number of ranks that was looked for. */
+/** The largest number of ranks checked so far, per client. */
 const looked = new WeakMap<Session, number>();
 
 /** Asks once for each client, and again for larger teams. */
@@ -25,7 +25,7 @@ export async function lookForTeams(session: Session, ranks: number | undefined):
         "and connect this client to it",
     );
   } catch (error) {
-    // The calls themselves will tell what is wrong with the connection.
+    // Ignore connection errors, which the calls themselves will report.
     if (!isAcmeError(error)) throw error;
   }
 }

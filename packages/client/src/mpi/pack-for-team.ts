@@ -1,5 +1,5 @@
-// Calls that several MPI processes make together: their task hands the function, as it was packed here,
-// to the team of its worker. What that does with it is `@acme/mpi`'s.
+// Packs calls that run on several MPI ranks. Their task passes the serialized function to its worker's
+// team, where `@acme/mpi` runs it.
 import { runOnTeam } from "@acme/mpi/run-on-team";
 import { encodeTemplate, item, Snapshot, type StoredModules } from "@acme/serialize";
 import { ArgumentError, FutureUseError } from "../errors.js";
@@ -8,13 +8,13 @@ import { type Packer, packerOf } from "../graph/packers.js";
 import { RemoteValue } from "../graph/references.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 
-/** The function is packed first, and all else is as it was before that. */
+/** Returns a packer for MPI calls. It snapshots the arguments, because packing the function is asynchronous. */
 export const teamPacker = (ranks: number): Packer => ({
   async pack(given, context) {
     context.onRanks?.(ranks);
     const isRemote = (value: unknown) => {
       if (!(value instanceof RemoteValue)) return false;
-      // Asked for now, a future may be released while the function is packed.
+      // Borrow the future now, so that the program may release it while the function is being packed.
       void context.name(value);
       return true;
     };
@@ -26,10 +26,10 @@ export const teamPacker = (ranks: number): Packer => ({
 });
 
 /**
- * The function that a task calls in place of `fn`; `fn` itself without `ranks`.
+ * Wraps `fn` to run on an MPI team. Returns `fn` itself if `ranks` is undefined.
  *
- * @param snapshot - knows what `fn` had captured when it was given
- * @throws ArgumentError for what no team can call, FunctionShipError
+ * @param snapshot - the values that `fn` had captured when it was submitted
+ * @throws ArgumentError if a team cannot call the function; FunctionShipError
  */
 export async function onTeam(
   fn: AnyFunction,

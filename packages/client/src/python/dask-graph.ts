@@ -1,6 +1,6 @@
-// A graph of ours as a scheduler of dask's own takes it: an expression of ready run specs, and
-// annotations that all its tasks share, so that tasks with different options go as several graphs.
-// Only calls that have a form in Python are in it: others were refused when they were packed.
+// Translates a native graph into `update-graph` messages for Dask's own scheduler. Dask's annotations apply
+// to a whole message, so tasks with different options are sent separately. Calls that cannot be pickled
+// were already rejected during packing.
 import { randomUUID } from "node:crypto";
 import { type ConstraintSpec, type NativeGraph, Pickled, Serialized } from "@acme/protocol";
 import {
@@ -25,7 +25,7 @@ export function daskUpdates(graph: NativeGraph): DaskUpdate[] {
   });
 }
 
-/** What dask calls annotations. */
+/** Task options in the form of Dask annotations. */
 interface Options {
   readonly workers?: readonly string[];
   readonly allow_other_workers?: boolean;
@@ -34,14 +34,14 @@ interface Options {
   readonly priority?: number;
 }
 
-/** Per task the options that it goes with; what nobody wants goes with what needs it. */
+/** Returns each task's options as JSON. An intermediate task takes the options of a dependent. */
 function groupsOf(graph: NativeGraph): string[] {
   const count = graph.keys.length;
   const own = graph.keys.map((_, index) => JSON.stringify(optionsOf(graph, index)));
   if (new Set(own).size <= 1 || graph.desired === "all") return own;
   const desired = new Set(graph.desired);
   const needs = dependenciesOf(graph);
-  // Tasks stand after those that they need.
+  // Iterate backwards, because tasks come after their dependencies.
   for (let index = count - 1; index >= 0; index--) {
     for (const need of needs(index)) {
       if (need < count && !desired.has(need)) own[need] = own[index] as string;
@@ -109,7 +109,7 @@ function update(graph: NativeGraph, tasks: readonly number[], options: Options):
   };
 }
 
-/** As dask pickles it: with a token, which it would else make of everything in it. */
+/** Builds the pickled `LLGExpr`. Supplying a token saves Dask from hashing the whole graph. */
 function expressionOf(dsk: Map<PickleNode, PickleNode>): PickleNode {
   const kind = pyGlobal("dask._expr", "LLGExpr");
   return pyCall("dask._expr", "Expr._reconstruct", kind, dsk, randomUUID(), new Map());
@@ -122,7 +122,7 @@ const annotation = (value: unknown): PickleNode =>
     ? new Map(Object.entries(value) as [string, PickleNode][])
     : (value as PickleNode);
 
-/** The pickle of a task, inside another. */
+/** Returns a pickle node that loads the task's own nested pickle. */
 function specOf(graph: NativeGraph, index: number): PickleNode {
   const { template_of: of, slab_tasks: per, items, buffer_of: bufferOf, buffers } = graph;
   const template = graph.templates[typeof of === "number" ? of : (of[index] as number)];

@@ -1,5 +1,5 @@
-// Finds the interpreter for the Python function of a map, and has it look at the function's file and its
-// imports before any worker is started. How calls are made is not known here.
+// Finds the interpreter for a map's Python function, and uses it to check the function's file and imports
+// before any worker starts.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
@@ -30,10 +30,10 @@ interface Interpreter {
   readonly calls?: CallsAnswer | undefined;
 }
 
-/** The imports of pickled functions, as the process that pickled them has found them. */
+/** The imports of each pickled function, as found by the Python process that pickled it. */
 export const searchedByKernel = new WeakMap<PickledFunction, PickledMap["searched"]>();
 
-/** What check.py prints; of a Python that is too old, only its path and version. */
+/** The output of check.py. If Python is too old, only its path and version are present. */
 interface Checked extends Interpreter {
   readonly version: readonly [number, number];
   readonly problem: string;
@@ -43,11 +43,11 @@ interface Checked extends Interpreter {
 }
 
 interface Search {
-  /** The workers were started by others, and may have an interpreter that is not here. */
+  /** Whether the workers were started separately, and may have an interpreter that this machine lacks. */
   readonly mayBeElsewhere: boolean;
-  /** A module that is not found here is an error; otherwise the workers may still have it. */
+  /** Whether the module must exist on this machine. If false, it may exist only on the workers. */
   readonly needsModule: boolean;
-  /** The calls run stored texts, so what has become of the files is no error. */
+  /** Whether the calls run stored sources, so that problems in the current files do not matter. */
   readonly isStored: boolean;
   /** The working directory of the calls. */
   readonly cwd: string;
@@ -55,11 +55,11 @@ interface Search {
 }
 
 /**
- * The absolute path of an interpreter, under which workers on other machines find it too. It also enters
- * what the function imports in `modulesOf`.
+ * Finds the interpreter's absolute path, for use by workers on any machine. Also records the function's
+ * imports in `modulesOf`.
  *
- * @param given - a path or a command; true: that of the active environment
- * @throws ArgumentError if there is none, it is too old, or the file cannot define the function
+ * @param given - a path or command, or true for the active environment's interpreter
+ * @throws ArgumentError if the interpreter is missing or too old, or the file cannot define the function
  */
 export async function findInterpreter(
   given: string | true,
@@ -96,11 +96,12 @@ export async function findInterpreter(
         "its package, set PYTHONPATH, or name its file, as ./analysis.py#compute",
     );
   }
-  // A shim of pyenv is slow and depends on the folder; a script that was named may start a container.
+  // By default use the real executable, because pyenv's shims are slow and depend on the folder. Keep an
+  // explicitly given path, which may be a script that starts a container.
   return { executable: given === true ? executable : path, calls: checked.calls };
 }
 
-/** Enters a function in `modulesOf` whose own interpreter is not here, if any other is. */
+/** Records a function's imports in `modulesOf` using the default interpreter, when its own is unavailable. */
 export async function findModules(facts: PythonFacts, cwd: string): Promise<void> {
   const path = pathOf(true);
   if (path !== undefined) await check(path, facts, cwd).catch(() => undefined);
@@ -112,7 +113,10 @@ function pathOf(given: string | true): string | undefined {
   return (given === true ? usualInterpreters() : [given]).flatMap(placesOf).find(existsSync);
 }
 
-/** An active conda environment is first on the PATH. The wheel's environment counts if none is active. */
+/**
+ * Lists the default interpreters in order of preference. An active conda environment is found through PATH.
+ * The environment where acme's wheel is installed is used if none is active.
+ */
 function usualInterpreters(): string[] {
   const { VIRTUAL_ENV, CONDA_PREFIX } = process.env;
   const onPath = ["python3", "python"];
@@ -121,7 +125,7 @@ function usualInterpreters(): string[] {
   return own === undefined ? onPath : [own, ...onPath];
 }
 
-/** Links are not followed: a virtual environment is known by the path of its interpreter. */
+/** Lists a command's possible paths. Symlinks are kept, because the path selects the virtual environment. */
 function placesOf(command: string): string[] {
   if (command.includes("/")) return [resolve(command)];
   return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder, command));

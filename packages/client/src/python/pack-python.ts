@@ -1,5 +1,5 @@
-// Packs calls of Python functions in the form of all other calls: a template, and arguments per call,
-// which together are the pickle of a task. Everything in it is copied or written at once.
+// Packs calls as pickles. As with other calls, there is a template and per-call arguments; joined, they
+// form the pickle of a task. Arguments are serialized or copied synchronously.
 import { CallWriter, jsCallable, type PickleNode } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
@@ -32,7 +32,7 @@ class SourceReference extends RemoteValue {
   }
 }
 
-/** Refuses arguments that have no form in Python with a PythonValueError. */
+/** Returns the packer of a Python function. It throws PythonValueError for unconvertible arguments. */
 export const pythonPacker = (facts: PythonFacts): Packer => ({
   pack(calls, context) {
     const target = (names: ReferenceNames) => names.refOf(new SourceReference(facts)) as string;
@@ -67,9 +67,9 @@ function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
 }
 
 /**
- * Packs calls of a JavaScript function by its name, as Python programs call it.
+ * Packs calls of a JavaScript function by module and export name, for Dask's own scheduler.
  *
- * @throws ArgumentError for a function that was not named
+ * @throws ArgumentError if the function does not come from `importFunction`
  */
 export const packByName: Pack = async (calls, context) => {
   const { fn } = calls;

@@ -6,12 +6,12 @@ import type { PackagePlace } from "@acme/python";
 import { namedIn, type PythonFacts } from "./python-facts.js";
 import { sourceFile } from "./python-function.js";
 
-/** A function and where its text belongs, as `prepare` in `modules.py` takes them. */
+/** Describes a function and its file's package, in the format that `prepare` in `modules.py` expects. */
 export function placedFunction(facts: PythonFacts, cwd: string) {
   const { target } = facts;
   const path = sourceFile(target);
   if (target.type === "source" && target.source.pickled !== undefined) {
-    // The details only explain refusals, and may be large.
+    // Omit the details, which are only used in error messages and may be large.
     const { details: _, ...pickled } = target.source.pickled;
     return { ...target.source, pickled };
   }

@@ -1,22 +1,22 @@
-// What a Python function of a JavaScript program stands for, as plain data. How it is made is in
-// `python-function.ts`, how its calls are sent in `pack-python.ts`.
+// The plain data that describes a Python function in a JavaScript program. python-function.ts creates it,
+// and pack-python.ts packs its calls.
 import type { PythonCallRules, PythonImport, PythonSource } from "@acme/python";
 
-/** A function of Python by name, or in a text. */
+/** A Python function, identified by its module or by source text. */
 export type PythonTarget =
   | ({ readonly type: "module" } & PythonImport)
   | { readonly type: "source"; readonly source: PythonSource };
 
-/** What a `PythonFunction` stands for. */
+/** The description behind a `PythonFunction`. */
 export interface PythonFacts {
   readonly target: PythonTarget;
   /** Keyword arguments of every call. */
   readonly keywords: Readonly<Record<string, unknown>>;
-  /** Calls are made as those of a map. */
+  /** The calling rules, if a map calls the function. */
   readonly rules?: PythonCallRules | undefined;
 }
 
-/** What there is to know of the function where it runs. */
+/** Returns the source or import name that a worker needs to load the function. */
 export const namedIn = ({ target }: PythonFacts) => {
   if (target.type === "source") return target.source;
   return { module: target.module, name: target.name };

@@ -1,5 +1,4 @@
-// Python functions as values of a JavaScript program: by the name that Python imports them by, from a
-// file whose text travels, or from text. How they are sent and run is elsewhere.
+// Implements `python()`, which refers to a Python function by module name, by file or by source text.
 
 import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -26,7 +25,7 @@ export type PythonFunction<F extends AnyFunction = Untyped> = F & {
 
 const facts = new WeakMap<object, PythonFacts>();
 
-/** What a function stands for if it is one of Python's; else undefined. */
+/** Returns the description of a Python function, or undefined for any other function. */
 export const pythonFacts = (fn: object): PythonFacts | undefined => facts.get(fn);
 
 /** Undefined unless it is a function that Python has pickled. */
@@ -35,28 +34,33 @@ export function pickledOf(fn: object): PickledFunction | undefined {
   return target?.type === "source" ? target.source.pickled : undefined;
 }
 
-/** The files of texts, as users wrote them; of others nobody has to know. */
+/** The path of each source file as the user wrote it. */
 const places = new WeakMap<PythonTarget, string>();
 
-/** What messages call the text of a function, if that is not its own file name. */
+/** Returns the path to show in messages about a function's file, if the user gave one. */
 export const placeOf = (target: PythonTarget): string | undefined => places.get(target);
 
 const files = new WeakMap<PythonTarget, string>();
 
-/** The absolute path of the file that the text of a function came from, if it did. */
+/** Returns the absolute path of a function's source file, or undefined if it has none. */
 export const sourceFile = (target: PythonTarget): string | undefined => files.get(target);
 
 /** A file of the user's that a function may import. */
 export interface UsersModule {
   readonly path: string;
-  /** It is reached through the function's own folder or package, the working folder or PYTHONPATH. */
+  /** Whether the file is found through the function's folder or package, the working folder or PYTHONPATH. */
   readonly isNeighbour: boolean;
 }
 
-/** Renewed at the start of each run; without an interpreter there is no entry. */
+/** The user modules that each function imports. Refreshed each session, if an interpreter is available. */
 export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
 
-/** @param path - absolute, of the file that the text was read from @param place - as the user wrote it */
+/**
+ * Creates a Python function from source text.
+ *
+ * @param path - the absolute path of the source file
+ * @param place - the path as the user wrote it
+ */
 export function pythonFromText<F extends AnyFunction = Untyped>(
   source: PythonSource,
   path?: string,
@@ -154,10 +158,7 @@ export function kwargs(entries: Readonly<Record<string, unknown>>): KeywordArgum
   return new KeywordArguments(entries);
 }
 
-/**
- * The same function for the calls of a map, whose first arguments are the number of the call and of the
- * attempt.
- */
+/** Returns a variant of the function for maps, which pass the call and attempt numbers as first arguments. */
 export const calledByMap = (fn: object, rules: PythonCallRules): PythonFunction =>
   functionOf({ ...(facts.get(fn) as PythonFacts), rules });
 

@@ -1,5 +1,5 @@
-// The Python functions that a session has sent: each is one task, named by its content, which lives as
-// long as the session remembers it, so that a thousand calls ship their file once.
+// Caches Python functions on the cluster. Each function is a task keyed by its content, which the client
+// keeps alive, so that a thousand calls send their source file only once.
 import { internalKey, type TaskKey, taskKey } from "@acme/protocol";
 import { CallWriter, sourceCall } from "@acme/python";
 import { contentKeys } from "../graph/call-keys.js";
@@ -14,22 +14,22 @@ interface Owner {
   readonly graphs: GraphQueue;
   readonly connectionChanges: number;
   readonly isOpen: boolean;
-  /** Calls that have not ended, those that are being packed too. */
+  /** The number of unfinished calls, including those being packed. */
   readonly pending: number;
   release(record: FutureRecord): void;
 }
 
 interface Held {
-  /** Null until the scheduler is told. */
+  /** Null until the task has been posted to the core. */
   readonly record: FutureRecord | null;
-  /** As the owner counted when it was told. */
+  /** The owner's `connectionChanges` when the task was sent. */
   readonly connection: number;
 }
 
 export class SessionSources {
   readonly #owner: Owner;
   readonly #keys = new WeakMap<object, TaskKey>();
-  /** In the order of use. */
+  /** The functions kept on the cluster, least recently used first. */
   readonly #held = new Map<TaskKey, Held>();
   #timer: NodeJS.Timeout | undefined;
   #wasUsed = false;
@@ -38,11 +38,11 @@ export class SessionSources {
     this.#owner = owner;
   }
 
-  /** The key of the task that makes the function; it is sent if the scheduler may not have it. */
+  /** Returns the key of the task that loads the function, and sends it if the scheduler may not have it. */
   keyOf(facts: PythonFacts): TaskKey {
     this.#wasUsed = true;
     this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
-    // Keywords are those of calls.
+    // Keyword arguments are sent with the calls, so they are not part of the cache key.
     const known = this.#keys.get(facts.rules ?? facts.target);
     const held = known === undefined ? undefined : this.#held.get(known);
     if (known === undefined || held === undefined || !this.#isThere(held)) {
@@ -53,7 +53,10 @@ export class SessionSources {
     return known;
   }
 
-  /** An adaptive cluster would keep a job for them. Workers keep the modules that they have made. */
+  /**
+   * Releases the functions of an idle client, since an adaptive cluster would keep a job running for them.
+   * Workers keep the modules that they have loaded.
+   */
   #dropUnused(): void {
     const owner = this.#owner;
     const isNeeded = owner.isOpen && (this.#wasUsed || owner.pending > 0);
@@ -100,7 +103,7 @@ export class SessionSources {
   }
 }
 
-/** The task that makes a function. */
+/** Packs the task that loads a function. */
 function packSource(facts: PythonFacts): {
   readonly template: PackedTemplate;
   readonly packedArgs: readonly PackedValue[];

@@ -1,5 +1,5 @@
-// How the inputs of `acme map` reach a Python function: the markers that `keywords.py` reads, and the
-// check, before any worker starts, that the function takes those names. Calls are not made here.
+// Passes the named inputs of `acme map` to a Python function. Adds the markers that `keywords.py` reads,
+// and checks before any worker starts that the function accepts those names.
 
 import { pythonProcessLimits } from "@acme/calls";
 import { standardError } from "@acme/runtime";
@@ -19,10 +19,10 @@ const loneInputMarker = "<named inputs>";
 type Call = readonly unknown[];
 
 /**
- * @internal The function as `acme map` calls it.
+ * @internal Returns the function with the markers for the inputs of `acme map`.
  *
- * @param namedArguments - how many of the last arguments stand for names; undefined for a run that was
- *   started before those were marked
+ * @param namedArguments - how many trailing arguments hold keyword arguments; undefined for a run that
+ *   predates this marker
  */
 export function calledFromShell(
   fn: AnyFunction,
@@ -53,14 +53,14 @@ export function shellInputsQuestion(
   return shapes.some((shape) => shape.some(isPlainObject)) ? { shapes } : undefined;
 }
 
-/** A map that first tries some calls is checked twice, and is to warn once. */
+/** Prevents a second warning when a map is checked again after its trial calls. */
 const warned = new WeakSet<PythonFacts>();
 
 /**
- * Acts on Python's answer to that question. If Python cannot tell, as when the
- * module can be imported only on compute nodes, the calls will. Warns of a name that looks misspelt.
+ * Reports Python's answer to {@link shellInputsQuestion}, and warns about names that look misspelt. Does
+ * nothing without an answer, as when the module can be imported only on compute nodes.
  *
- * @throws ArgumentError if they are certain to fail
+ * @throws ArgumentError if the calls are certain to fail
  */
 export function checkShellInputs(facts: PythonFacts, { problem, warning }: CallsAnswer = {}): void {
   if (problem) throw new ArgumentError(problem);
@@ -69,7 +69,7 @@ export function checkShellInputs(facts: PythonFacts, { problem, warning }: Calls
   standardError.write(`acme: WARNING: ${warning}\n`);
 }
 
-/** The names by which a function takes arguments; undefined if Python cannot tell here. */
+/** Returns a function's parameter names, or undefined if they cannot be determined on this machine. */
 export async function pythonParameters(
   facts: PythonFacts,
   python: string | true,
@@ -79,7 +79,7 @@ export async function pythonParameters(
   return (await findInterpreter(python, facts, { ...search, question: {} })).calls?.names;
 }
 
-/** The different forms of the first calls' arguments: names without values. */
+/** Returns the distinct argument shapes of the first calls, with all values replaced by 0. */
 function shapesOf({ count, argumentsOf }: MapCalls): Call[] {
   const withoutValues = (value: unknown) =>
     isPlainObject(value) ? Object.fromEntries(Object.keys(value).map((name) => [name, 0])) : 0;

@@ -1,5 +1,5 @@
-// What clients share by name through the scheduler.
-// All of it interoperates with dask's objects of the same names.
+// The coordination objects that clients share by name through the scheduler. They interoperate with Dask's
+// classes of the same names.
 
 export { Queue, type QueueOptions } from "./queue.js";
 export { Lock, Semaphore, type SemaphoreOptions } from "./semaphore.js";

@@ -1,5 +1,4 @@
-// A queue that all clients of a cluster see, Python's too.
-// What it means is the scheduler's; this only asks.
+// The client side of `Queue`. The scheduler holds the items, which Python clients can use too.
 import { checkOptions, type WireKey, wrongArgument } from "@acme/protocol";
 import type { Client } from "../client.js";
 import { type ClientOption, withOptions } from "../current-client.js";

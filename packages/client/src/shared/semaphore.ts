@@ -1,5 +1,5 @@
-// Leases that all clients of a cluster share, Python's too. The scheduler gives them and takes them
-// back from who is gone; here they are asked for, confirmed from time to time, and given back.
+// The client side of `Semaphore` and `Lock`: acquires, refreshes and releases leases. The scheduler grants
+// them, and expires those of clients that have disappeared.
 import { randomUUID } from "node:crypto";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
@@ -82,7 +82,7 @@ export class Semaphore extends Shared {
       falseIfLate,
     );
     if (options.signal?.aborted) {
-      // It may have been given before the scheduler heard of the signal.
+      // The lease may have been granted before the abort reached the scheduler.
       if (acquired === true) await this.ask({ op: "semaphore_release", lease_id });
       throw options.signal.reason;
     }
@@ -137,7 +137,7 @@ export class Semaphore extends Shared {
     try {
       await this.ask({ op: "semaphore_refresh_leases", lease_ids });
     } catch {
-      // The next one may come through; if none does the leases are lost, and that is right.
+      // The next refresh may succeed. If none does, the leases should expire.
       if (!(await this.connected()).isOpen) this.#stop();
     }
   }

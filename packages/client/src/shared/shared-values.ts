@@ -1,5 +1,5 @@
-// What the objects that clients share have in common: their client, values on the wire and futures
-// by their key. Python clients read and write the same: numbers, text, bytes, lists, dictionaries.
+// `Variable`, `Event`, and the base class of all coordination objects. Values are sent as plain data and
+// futures as keys, in the same format that Python clients use.
 import { randomUUID } from "node:crypto";
 import {
   type ClientToScheduler,
@@ -37,9 +37,9 @@ export type SharedValue =
 export abstract class Shared {
   /** The name by which clients share this object. */
   readonly name: string;
-  /** Undefined in a task, until there is something to ask. */
+  /** Inside a task without a client, this is undefined until the first request. */
   #session: Session | undefined;
-  /** What a scheduler was told of this object before anything was asked of it. */
+  /** The request that registered this object, and which of the client's schedulers received it. */
   #introduced: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
   #closings = 0;
 
@@ -56,7 +56,7 @@ export abstract class Shared {
     this.name = name ?? `${kind.toLowerCase()}-${randomUUID()}`;
   }
 
-  /** @internal What it is made from again where it travels to. */
+  /** @internal The constructor arguments that recreate this object on a worker. */
   [Symbol.for("acme.settings")](): readonly unknown[] {
     return this.settings();
   }
@@ -65,22 +65,24 @@ export abstract class Shared {
     return [this.name];
   }
 
-  /** @internal In a task that gave no client, one of the cluster that runs it. */
+  /** @internal Returns the session. Inside a task without a client, first connects to the task's cluster. */
   protected async connected(): Promise<Session> {
     this.#session ??= ((await clientOfTask()) as Client).session;
     return this.#session;
   }
 
-  /** @internal Something that needs no answer. */
+  /** @internal Sends a message that has no reply. */
   protected say(message: ClientToScheduler): void {
     if (this.#session !== undefined) this.#session.say(message);
     else void this.connected().then((session) => session.say(message));
   }
 
   /**
-   * @internal While there is no scheduler it waits for the next one.
-   * @param introduction - what a scheduler has to be told before, once
-   * @throws WaitTimeoutError if the scheduler says that the time is up, says nothing, or is not there then
+   * @internal Sends a request about this object, waiting for a reconnect if necessary.
+   *
+   * @param introduction - a request that registers the object; sent once to each scheduler
+   * @throws WaitTimeoutError if the scheduler reports a timeout, or is silent or unreachable at the
+   *   deadline
    */
   protected async ask(
     request: SchedulerCall,
@@ -94,12 +96,12 @@ export abstract class Shared {
     const ending = () => answeredBy(endMs, signal);
     const what = `${request.op} of ${this.name}`;
     const closings = this.#closings;
-    // One whose time ends in line is still sent, with no time to wait: only the scheduler knows whether
-    // it would have had to.
+    // A request that times out in the local queue is still sent, with a timeout of zero, because the
+    // scheduler may be able to satisfy it immediately.
     const line = `${request.op} ${this.name}`;
     const mayWait = canWait(request) && (await session.lines.enter(line, options));
     const askOnce = async () => {
-      // What was closed meanwhile is not made again by those who waited for it.
+      // A queued request must not recreate an object that was closed in the meantime.
       const isWanted = introduction !== undefined && closings === this.#closings;
       if (isWanted) await limited(this.#introduce(session, introduction), () => what, ending());
       const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
@@ -107,7 +109,7 @@ export abstract class Shared {
       return session.call({ name: this.name, timeout, ...request }, how, mayWait);
     };
     try {
-      // Again when there is a scheduler again.
+      // Retry after each reconnect.
       do {
         try {
           return await askOnce();
@@ -123,7 +125,7 @@ export abstract class Shared {
     }
   }
 
-  /** @internal The scheduler is to forget it. @returns whether it knew it */
+  /** @internal Marks the object as closed. Returns whether it had been registered with a scheduler. */
   protected forget(): boolean {
     const wasKnown = this.#introduced !== undefined;
     this.#introduced = undefined;
@@ -144,7 +146,7 @@ export abstract class Shared {
   }
 }
 
-/** For waits that tell by `false` that their time is up. */
+/** Converts a timeout to `false`, and rethrows other errors. */
 export function falseIfLate(error: unknown): false {
   if (error instanceof WaitTimeoutError) return false;
   throw error;
@@ -152,17 +154,17 @@ export function falseIfLate(error: unknown): false {
 
 const waitingOps = ["variable_get", "queue_get", "queue_put", "event_wait", "semaphore_acquire"];
 
-/** `batch: true` takes what there is. */
+/** Whether a request can block. `batch: true` returns the queued items immediately. */
 const canWait = ({ op, batch }: SchedulerCall): boolean =>
   waitingOps.includes(op) && batch !== true;
 
-/** What moves an item of a queue may have done so before the connection was lost. */
+/** Whether a retry is safe. A queue's put or get may have taken effect before the connection closed. */
 function mayAskAgain(error: unknown, { op }: SchedulerCall): boolean {
   if (isAcmeError(error, "CONNECT_FAILED") || isAcmeError(error, "HANDSHAKE_FAILED")) return true;
   return isAcmeError(error, "CONNECTION_CLOSED") && op !== "queue_put" && op !== "queue_get";
 }
 
-/** By the client's own clock, by what our scheduler says of the error, or by Python's name of it. */
+/** Recognizes a timeout raised by the client, by acme's scheduler or by Dask's. */
 function isTimeout(error: unknown): boolean {
   if (error instanceof WaitTimeoutError || isAcmeError(error, "RPC_TIMEOUT")) return true;
   if (!isAcmeError(error, "RPC_FAILED")) return false;
@@ -174,7 +176,7 @@ function isTimeout(error: unknown): boolean {
   return fields?.get("raises") === "TimeoutError" || /^(?:asyncio\.)?TimeoutError/.test(remoteText);
 }
 
-/** The fields that stand for a value in a request, as it is now: it may be sent much later. */
+/** Returns the request fields for a value or future. Copies the value, since it may be sent much later. */
 export async function fieldsOf(value: unknown): Promise<{ key?: string; data?: unknown }> {
   if (!(value instanceof Future)) return { data: new Snapshot().take(value) ?? null };
   const key = await value.submitted();
@@ -182,7 +184,7 @@ export async function fieldsOf(value: unknown): Promise<{ key?: string; data?: u
   return { key };
 }
 
-/** A value as it was given, of Python's too: dictionaries whose keys are text become objects. */
+/** Converts a decoded value back to plain data. Maps with only string keys become objects. */
 function plainValue(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(plainValue);
   if (!(value instanceof Map)) return value;
@@ -191,7 +193,7 @@ function plainValue(value: unknown): unknown {
   return isText ? Object.fromEntries(entries) : new Map(entries);
 }
 
-/** A value, or the future of the key that stands for it; then `taken` says that it is wanted. */
+/** Returns the value or future in a reply. For a future, calls `taken` once this client desires its key. */
 export function openRecord(
   session: Session,
   record: unknown,

@@ -4,11 +4,11 @@ import { garbageCollector } from "@acme/comm/garbage-collector";
 import { clientLimits } from "../limits.js";
 
 interface Droppable {
-  /** @param wasForced - our collection found it; V8 would not have noticed by itself yet */
+  /** @param wasForced - whether a collection forced by this module found the future */
   onDropped(wasForced: boolean): void;
 }
 
-/** One for all clients, since they share the heap. */
+/** The state of forced collections. It is global, since all clients share the heap. */
 const forced = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
 /** All that is kept of a future until V8 reports it; emptied when the future is released. */
@@ -17,22 +17,22 @@ export interface Ticket {
 }
 
 /**
- * Reports futures that the program has dropped; their client is the token to unregister them with. Not one
- * for each client: if a registry is collected before it has reported, V8 serves no other one any more.
+ * Reports futures that the program has dropped, with their session as the unregister token. All clients
+ * share one registry, because V8 stops serving registries if one is collected with callbacks pending.
  */
 export const droppedFutures: FinalizationRegistry<Ticket> = new FinalizationRegistry(({ held }) =>
   held?.onDropped(forced.unreported > 0),
 );
 
-/** V8 reports all finds of a registry in one go, however late: so ours come with this marker. */
+/** Marks the end of a forced collection's callbacks, which V8 delivers in one batch, however late. */
 const marker: Droppable = { onDropped: () => setImmediate(() => forced.unreported--) };
 const dropMarker = (): void => droppedFutures.register({}, { held: marker });
 
 /**
  * Collects garbage in a later turn of the event loop.
  *
- * @param mayWait - until collections have had less than their share of the time. Not while futures are being
- *   made: after a wait they would be more, the collection longer, and so the next wait
+ * @param mayWait - whether to delay the collection to stay within `gcTimeShare`. Pass false while futures
+ *   are being created, or each delay would lengthen the collection, and thus the next delay
  */
 export function collectSoon(mayWait: boolean): void {
   if (mayWait && forced.timer !== undefined) return;
@@ -49,7 +49,7 @@ function collect(): void {
   try {
     garbageCollector()();
   } catch {
-    // This engine lets nobody collect: futures are found when it does so by itself.
+    // This engine cannot force a collection. Its regular collections will find the futures.
   }
   forced.nextAtMs = startMs + (performance.now() - startMs) / clientLimits.gcTimeShare;
 }

@@ -1,11 +1,11 @@
-// Tasks that are to run although nobody keeps their futures: the scheduler is told so, and until they
-// have run they are wanted here as well.
+// Implements `fireAndForget`. Asks the scheduler to run the tasks regardless of their futures, and also
+// keeps a local reference to each task until it ends.
 import { type ClientToScheduler, type TaskKey, wireKey } from "@acme/protocol";
 import { failureOf } from "../values.js";
 import type { FutureRecord } from "./future-record.js";
 import type { Submission } from "./submission.js";
 
-/** What it needs of the session. */
+/** The session methods that `FiredTasks` uses. */
 interface Teller {
   say(message: ClientToScheduler): void;
   desire(keys: readonly TaskKey[]): FutureRecord[];
@@ -13,7 +13,7 @@ interface Teller {
   warnOnce(event: string, message: string): void;
 }
 
-/** Ends that the program has asked for itself. */
+/** Cancellation reasons that the program caused itself, which need no warning. */
 const wantedEnds = new Set(["cancelled", "closed", "released"]);
 
 export class FiredTasks {
@@ -24,7 +24,7 @@ export class FiredTasks {
     this.#session = session;
   }
 
-  /** One call of a submission, which may still be on its way. */
+  /** Fires one call of a submission, which may still be being packed. */
   add(submission: Submission, index: number): void {
     const { records, firedEarly } = submission;
     if (records !== null) this.fire([records[index] as FutureRecord]);
@@ -32,18 +32,18 @@ export class FiredTasks {
     else if (firedEarly.push(index) === 1) this.#follow(submission);
   }
 
-  /** Must come before the same futures are released. */
+  /** Marks tasks as fire-and-forget. Call this before releasing their futures. */
   fire(records: readonly FutureRecord[]): void {
     for (const record of records) if (record.isSettled) this.#ended(record);
     const open = records.filter((record) => !record.isSettled);
     if (open.length === 0) return;
     const keys = open.map(({ key }) => wireKey(key));
     this.#session.say({ op: "client-desires-keys", keys, client: "fire-and-forget" });
-    // What is said just before a connection breaks may be lost; what is wanted is told again.
+    // That message is lost if the connection breaks, whereas a desire is resent after reconnecting.
     for (const record of open) this.#keep(record);
   }
 
-  /** Undefined if all have left; else resolves when those that are still being packed have. */
+  /** Resolves when all fired calls have been packed and posted. Undefined if they already have been. */
   get underWay(): Promise<unknown> | undefined {
     return this.#packing.size === 0 ? undefined : Promise.all(this.#packing);
   }
@@ -71,7 +71,7 @@ export class FiredTasks {
     if (!isWanted) this.#warn(failureOf(record));
   }
 
-  /** Nobody else may hear of it. */
+  /** Logs a failure, since there may be no future left to report it. */
   #warn(failure: unknown): void {
     this.#session.warnOnce("fired-task-failed", `a task of fireAndForget() failed: ${failure}`);
   }

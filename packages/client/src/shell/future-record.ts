@@ -1,48 +1,47 @@
-// What the shell knows of the futures of this client: the status of each as the core last told it,
-// and who waits. Futures of one key have a record each, so that one of them can be given up while
-// others go on. A cancelled record is final.
+// The shell's record of each future: its latest status from the core, and its waiters. Futures with the
+// same key have separate records, so that one can be cancelled without the others. Cancellation is final.
 import { getHeapStatistics } from "node:v8";
 import type { Serialized, TaskKey } from "@acme/protocol";
 import { type FutureStatus, GcTrigger, type RemoteBytes, type Settled } from "../core/index.js";
 import { clientLimits } from "../limits.js";
 
-/** A value as it came. */
+/** A result that has not been decoded yet. */
 export interface DeliveredValue {
   readonly value: Serialized;
-  /** Others were given the same bytes. */
+  /** Whether another consumer has the same bytes. */
   readonly isShared: boolean;
 }
 
-/** Waits for the value of a record; told once. */
+/** Waits for a record's result. Only one of the methods is called, once. */
 export interface ValueWaiter {
   value(value: DeliveredValue): void;
-  /** The record's status or `lostBecause` tells why. */
+  /** Called on failure. The record's `status` or `lostBecause` has the reason. */
   failed(): void;
 }
 
-/** An empty list that gets its first item takes room for seventeen, in each record of a map. */
+/** A shared empty list. Pushing to an empty array would allocate 17 slots in every record. */
 const nobody: readonly ValueWaiter[] = [];
 
 export class FutureRecord {
   readonly key: TaskKey;
-  /** How many it keeps at the scheduler: its own, and those of its graph that have no future. */
+  /** How many tasks this record keeps alive on the scheduler, including its graph's intermediate tasks. */
   readonly tasks: number;
   /** Another record of the same key. */
   next: FutureRecord | null = null;
-  /** It stands for nothing any more: neither here nor at the scheduler. */
+  /** Whether the record has dropped its reference to the key. */
   isReleased = false;
-  /** How many wait for its value. */
+  /** The number of callers waiting for the result. */
   waits = 0;
-  /** The scheduler was told that nobody waits for it now. */
+  /** Whether the scheduler was asked to lower the task's priority because no caller is waiting. */
   isPostponed = false;
   status: FutureStatus = "pending";
-  /** Of its value on a worker; 0 for a small one. */
+  /** The size of the result on its worker, or 0 if it is small. */
   nbytes = 0;
   failure: { exception: RemoteBytes; traceback: RemoteBytes | null } | null = null;
   cancelled: { reason: string; message: string } | null = null;
-  /** Why this client gave it up, if it was not asked to cancel it. */
+  /** The error, such as a time limit, for which the client abandoned the task. Null for a plain cancel. */
   givenUp: Error | null = null;
-  /** Why its value could not be brought, when that was the last thing that happened. */
+  /** Why the last attempt to fetch the result failed, or null. */
   lostBecause: string | null = null;
   #waiters: readonly ValueWaiter[] = nobody;
   #watchers: Set<() => void> | null = null;
@@ -52,12 +51,12 @@ export class FutureRecord {
     this.tasks = tasks;
   }
 
-  /** True when nothing more will happen unless somebody asks for it. */
+  /** Whether the task has finished, failed or been cancelled. */
   get isSettled(): boolean {
     return this.status !== "pending" && this.status !== "lost";
   }
 
-  /** True while something is to come: its end, or a value that somebody has asked for. */
+  /** Whether the task is unfinished or a caller is still waiting for its result. */
   get isAwaited(): boolean {
     return !this.isSettled || this.#waiters.length > 0;
   }
@@ -66,7 +65,7 @@ export class FutureRecord {
     return this.#waiters.length > 0;
   }
 
-  /** @returns true if it is the first, so that the value must be asked for */
+  /** Returns true for the first waiter, in which case the caller must request the result. */
   addWaiter(waiter: ValueWaiter): boolean {
     const isFirst = this.#waiters === nobody;
     if (isFirst) this.#waiters = [waiter];
@@ -79,7 +78,7 @@ export class FutureRecord {
     this.#waiters = left.length === 0 ? nobody : left;
   }
 
-  /** Calls back after each change of status; returns how to stop it. */
+  /** Calls `changed` after each status change. Returns a function that unsubscribes. */
   watch(changed: () => void): () => void {
     this.#watchers ??= new Set();
     const watchers = this.#watchers;
@@ -95,7 +94,7 @@ export class FutureRecord {
     if (this.#watchers !== null) for (const changed of [...this.#watchers]) changed();
   }
 
-  /** @param isShared - the bytes are somebody else's as well */
+  /** Passes the result to the waiters, or fails them with `message` if the value is null. */
   deliver(value: Serialized | null, message: string, isShared = false): void {
     this.lostBecause = value === null ? message : null;
     if (value === null) {
@@ -107,7 +106,7 @@ export class FutureRecord {
     for (const waiter of waiters) waiter.value(delivered);
   }
 
-  /** Its future was released: whoever still waits would wait for ever. */
+  /** Cancels a released record, so that its waiters do not wait forever. */
   abandon(): void {
     if (this.status === "cancelled") return;
     this.settle({ key: this.key, status: "cancelled", reason: "released", message: "" });
@@ -129,11 +128,11 @@ const heapBytes = (): number => getHeapStatistics().used_heap_size;
 /** All records of one client that are not cancelled, by key. */
 export class FutureRecords {
   readonly #first = new Map<TaskKey, FutureRecord>();
-  /** Futures whose tasks have not ended. */
+  /** The number of futures whose tasks are unfinished. */
   pending = 0;
-  /** Of all records that are not released, cancelled ones too. */
+  /** The sum of `tasks` over all unreleased records, including cancelled records. */
   #tasks = 0;
-  /** What futures retain: their values on workers, and their finished tasks at the last submit. */
+  /** The memory that futures retain: results on workers, and finished tasks as of the last submit. */
   #valueBytes = 0;
   #taskBytes = 0;
   readonly #gcTrigger = new GcTrigger();
@@ -148,13 +147,13 @@ export class FutureRecords {
     return this.#first.has(key);
   }
 
-  /** The program makes more futures. Tasks are counted only now, so that one large map pays nothing. */
+  /** Called before futures are added. Only this recounts growth in tasks, so a single large map pays nothing. */
   expectMore(): void {
     this.#countTasks();
     if (this.#isGcDue()) this.#onGcDue(false);
   }
 
-  /** A record for one more future of a key; it knows what others of that key know. */
+  /** Creates a record, copying the status from any existing record of the same key. */
   add(key: TaskKey, tasks = 1): FutureRecord {
     this.#tasks += tasks;
     const record = new FutureRecord(key, tasks);
@@ -170,7 +169,7 @@ export class FutureRecords {
     return record;
   }
 
-  /** One was released because the program had dropped it. */
+  /** Updates the collection threshold after a garbage-collected future has been released. */
   noteDropped(): void {
     this.#countTasks();
     this.#gcTrigger.shrankTo(this.#valueBytes + this.#taskBytes);
@@ -217,7 +216,7 @@ export class FutureRecords {
     }
   }
 
-  /** @param isShared - the bytes are somebody else's as well */
+  /** @param isShared - whether another consumer has the same bytes */
   deliver(key: TaskKey, value: Serialized | null, message: string, isShared: boolean): void {
     const records = this.#of(key);
     const several = records.length > 1 && records.filter((record) => record.hasWaiters).length > 1;
@@ -247,7 +246,7 @@ export class FutureRecords {
     return this.#gcTrigger.isDue(this.#valueBytes + this.#taskBytes, heapBytes);
   }
 
-  /** A list of its own, since whoever is told may release. */
+  /** Returns a key's records as a new array, since callbacks may release records during iteration. */
   #of(key: TaskKey): FutureRecord[] {
     const first = this.#first.get(key);
     if (first === undefined) return [];
@@ -257,11 +256,11 @@ export class FutureRecords {
   }
 }
 
-/** Keeps the process alive for a client that is not to, while somebody waits for one of its results. */
+/** Keeps the process alive while an unref'd client has results that are awaited. */
 export class StayAwake {
   readonly #records: FutureRecords;
   #timer: NodeJS.Timeout | undefined;
-  /** Where the last look ended: most of many results have come long before the last one. */
+  /** Where the last scan stopped. Resuming there avoids rescanning records that have finished. */
   #rest: Iterator<FutureRecord>;
   #awaited: FutureRecord | undefined;
 
@@ -271,7 +270,7 @@ export class StayAwake {
     this.touch();
   }
 
-  /** Something may be waited for from now on. */
+  /** Starts keeping the process alive, until a scan finds no awaited record. */
   touch(): void {
     this.#timer ??= setInterval(() => {
       if (!this.#isNeeded()) this.stop();
@@ -285,7 +284,7 @@ export class StayAwake {
 
   #isNeeded(): boolean {
     if (this.#findAwaited()) return true;
-    // One that was passed may be wanted again.
+    // Rescan from the start, because an earlier record may be awaited again.
     this.#rest = this.#records.values();
     return this.#findAwaited();
   }

@@ -11,14 +11,14 @@ export interface QueuedCalls {
   /** Keys that get a future each, in order. */
   readonly keys: readonly TaskKey[];
   readonly onPosted: (records: readonly FutureRecord[]) => void;
-  /** They are sent although there are futures of these keys. */
+  /** Whether to send the calls even if futures of these keys already exist. */
   readonly isAgain?: boolean;
 }
 
 interface RecordTable {
-  /** Calls were queued, which get their records later. */
+  /** Announces queued calls, whose records are created later. */
   expectMore(): void;
-  /** A record for one more future of a key, which keeps so many tasks. */
+  /** Creates the record of a future that keeps `tasks` tasks alive. */
   adopt(key: TaskKey, tasks: number): FutureRecord;
   isLive(key: TaskKey): boolean;
 }
@@ -40,7 +40,7 @@ export class GraphQueue {
     this.#queued.push(calls);
     if (this.#turn !== undefined) return;
     this.#turn = setImmediate(() => this.flush());
-    // What was released in this turn leaves with these calls.
+    // Defer the core's step, so that this turn's releases are sent together with these calls.
     this.#loop.yield();
   }
 

@@ -1,5 +1,4 @@
-// A promise with an end: a signal or a time limit stops the waiting, never the work. It must not
-// know what is waited for.
+// Adds a timeout and an abort signal to a promise. Both stop the waiting, but not the work.
 
 import { fieldLimits } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
@@ -18,18 +17,23 @@ export interface WaitOptions {
 export const ofWaiting = { signal: true, timeoutMs: true } satisfies All<WaitOptions>;
 export const waitingNames = Object.keys(ofWaiting);
 
-/** As the field `timeout` of a request. Without it a scheduler has a limit of its own, and it takes no infinity. */
+/**
+ * Converts a timeout to a request's `timeout` field. It is capped because the scheduler rejects Infinity,
+ * and omitting the field would select the scheduler's default.
+ */
 export const timeoutSeconds = (timeoutMs: number | undefined): number | undefined =>
   timeoutMs === undefined ? undefined : Math.min(timeoutMs / 1000, fieldLimits.seconds);
 
-/** For the requests of a wait that ends then: a scheduler that has stopped sends no answer that would end it. */
+/** Returns a client-side timeout shortly after `endMs`, in case the scheduler hangs and reports none. */
 export const answeredBy = (endMs: number, signal: AbortSignal | undefined): WaitOptions => ({
   signal,
   timeoutMs: Math.max(0, endMs - performance.now()) + clientLimits.lateAnswerMs,
 });
 
 /**
- * @param what - told when the time is over: a key may be known by then
+ * Waits for `work`, until the timeout expires or the signal aborts.
+ *
+ * @param what - describes the wait for the error; called lazily, since a key may not be known yet
  * @throws WaitTimeoutError, or the reason of the signal
  */
 export function limited<T>(work: Promise<T>, what: () => string, options: WaitOptions): Promise<T> {
@@ -50,19 +54,20 @@ export function limited<T>(work: Promise<T>, what: () => string, options: WaitOp
       (value) => end(() => resolve(value)),
       (error) => end(() => reject(error)),
     );
-    // Of anything else the work itself says that it is no signal.
+    // Ignore an invalid signal here. The work's own option check reports it.
     if (signal?.aborted !== undefined)
       stop = onAbort(signal, () => end(() => reject(signal.reason)));
   });
 }
 
-/** Is given what takes a wait back; that is called if the wait is given up, or at once if it has been. */
+/** Registers a cleanup that runs when the wait is abandoned, or immediately if it already has been. */
 export type IfGivenUp = (undo: () => void) => void;
 
 const never: IfGivenUp = () => {};
 
 /**
- * The same for a wait that would stay with what it waits for: programs poll, for hours.
+ * Like {@link limited}, but runs cleanups when the wait is abandoned. Otherwise a program that polls for
+ * hours would leak a listener on each timeout.
  *
  * @throws WaitTimeoutError, or the reason of the signal
  */

@@ -1,6 +1,6 @@
-// Requests that may wait for the same thing take turns in the client. Each one under way has a connection
-// to itself, so a thousand that wait for one lock would otherwise need a thousand. So do
-// requests with values, which would else come faster than a worker can spill.
+// FIFO queues that limit concurrent requests of one kind. Each request in flight uses a connection, so a
+// thousand waiters for one lock would otherwise open a thousand. Scatter requests queue too, weighted by
+// size, so that they do not arrive faster than a worker can spill.
 
 import { commLimits } from "@acme/comm";
 import { LimitError } from "@acme/protocol";
@@ -10,7 +10,7 @@ import { limited, type WaitOptions } from "./limited.js";
 
 interface Line {
   underWay: number;
-  /** Each lets one go on, in the order of their coming; with its weight. */
+  /** The callback that resumes each waiting request, with its weight, in arrival order. */
   readonly waiting: Map<() => void, number>;
 }
 
@@ -18,15 +18,15 @@ export class Lines {
   readonly #lines = new Map<string, Line>();
   readonly #room: number;
 
-  /** @param room - another one goes on while those of its kind that are under way weigh less */
+  /** @param room - a request may start while the total weight in flight of its kind is below this */
   constructor(room: number = clientLimits.waitingPerName) {
     this.#room = room;
   }
 
   /**
-   * Waits for a turn, which `leave` ends.
+   * Waits until a request may start. Call `leave` when it has finished.
    *
-   * @returns false if there was none in time
+   * @returns false on timeout
    * @throws LimitError, the signal's reason
    */
   async enter(kind: string, options: WaitOptions, weight = 1): Promise<boolean> {
@@ -43,7 +43,7 @@ export class Lines {
     const goOn = () => resolve(true);
     line.waiting.set(goOn, weight);
     return limited(turn, () => kind, options).catch(() => {
-      // Its turn may have come in the same moment.
+      // The request may have been admitted just as the wait ended.
       if (!line.waiting.delete(goOn)) this.leave(kind, weight);
       options.signal?.throwIfAborted();
       return false;

@@ -1,5 +1,5 @@
-// One connection to the scheduler: registration, then a stream both ways. Knows how to speak, not
-// what is said.
+// One connection to the scheduler: registers the client, then streams messages in both directions. Messages
+// for Dask's own scheduler are translated here.
 import { createRequire } from "node:module";
 import { isDeepStrictEqual } from "node:util";
 import { type CloseInfo, type Connection, connect, type Security, Stream } from "@acme/comm";
@@ -23,34 +23,34 @@ interface LinkOptions {
   readonly security: Security | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
-  /** The client of a task on that task's own cluster. The next one in its thread gets its connection. */
+  /** Whether the client runs in a task of the same cluster. Such clients reuse their thread's connection. */
   readonly isOfTask: boolean;
   readonly onMessages: (messages: SchedulerToClient[]) => void;
-  /** What the scheduler has to say about versions that differ. */
+  /** Receives the scheduler's warning about mismatched versions. */
   readonly onWarning: (message: string) => void;
-  /** The connection ended; `farewell`: what the scheduler said if it did. Not called before `open`. */
+  /** Called when a registered connection ends. `farewell` is set if the scheduler announced its shutdown. */
   readonly onClose: (info: CloseInfo, farewell: string | undefined) => void;
 }
 
 type Contact = Pick<LinkOptions, "address" | "security">;
 
 export class SchedulerLink {
-  /** Waits for the client of the next task of this thread: a new connection costs more than a short task. */
+  /** An idle connection for this thread's next task, since connecting takes longer than a short task. */
   static #kept: { readonly link: SchedulerLink; readonly timer: Timer } | undefined;
 
-  /** The scheduler is one of dask's own, in Python. */
+  /** Whether the scheduler is Dask's own. */
   readonly isDask: boolean;
-  /** Port of its HTTP server; null: none. */
+  /** The scheduler's HTTP port, or null if it has none. */
   readonly httpPort: number | null;
-  /** The scheduler has heard before what this client wants. */
+  /** Whether the scheduler already knew this client when it registered. */
   isKnown = false;
   readonly #contact: Contact;
   readonly #stream: Stream;
   /** Undefined while no client is registered. */
   #client: LinkOptions | undefined;
-  /** Whose registration is not answered yet. */
+  /** The registration that is waiting for a reply. */
   #newcomer: { readonly options: LinkOptions; readonly registered: Deferred } | undefined;
-  /** Hears whether the stream stays open after its client has left. */
+  /** Called after the client has unregistered, with whether the stream stays open. */
   #onLeft: ((isKept: boolean) => void) | undefined;
   #farewell: string | undefined;
 
@@ -85,7 +85,7 @@ export class SchedulerLink {
     return link;
   }
 
-  /** Undefined also if it has ended unnoticed: a new connection tells what the matter is. */
+  /** Reuses the idle connection. Returns undefined on any failure, leaving a new connection to report it. */
   static async #takeKept(options: LinkOptions): Promise<SchedulerLink | undefined> {
     const { address, security, client } = options;
     const kept = SchedulerLink.#kept;
@@ -120,7 +120,7 @@ export class SchedulerLink {
     }
   }
 
-  /** In several documents if there are many keys: a scheduler reads one without pause. */
+  /** Sends messages. Large batches are split, because the scheduler blocks while it reads each one. */
   send(messages: readonly ClientToScheduler[]): void {
     if (this.isDask) this.#sendToDask(messages);
     else this.#sendInParts(messages);
@@ -147,12 +147,12 @@ export class SchedulerLink {
     this.#stream.send(start === 0 ? messages : messages.slice(start));
   }
 
-  /** The process may end although it is open. */
+  /** Lets the process exit while the connection is open. */
   unref(): void {
     this.#stream.connection.unref();
   }
 
-  /** Says goodbye; resolves when the connection has ended, or is free for the next client. */
+  /** Unregisters the client. Resolves when the connection has closed or is free for reuse. */
   async close(): Promise<void> {
     if (!this.#stream.isOpen) return;
     const keep = this.#client?.isOfTask === true && !this.isDask;
@@ -172,7 +172,7 @@ export class SchedulerLink {
     });
   }
 
-  /** In the place of the one that was kept before. */
+  /** Keeps this connection for reuse, closing any that was kept before. */
   #keep(): void {
     this.#client = undefined;
     this.#farewell = undefined;
@@ -203,7 +203,7 @@ export class SchedulerLink {
     this.#newcomer = undefined;
     this.isKnown = reply?.get("known") === true;
     const warning = reply?.get("warning");
-    // Dask's scheduler misses packages of Python in us.
+    // Ignore Dask's warning, which only says that this client lacks Python packages.
     if (typeof warning === "string" && !this.isDask) options.onWarning(warning);
     const error = reply?.get("error") || (reply?.get("status") === "error" && reply.get("message"));
     if (error || reply?.get("op") !== "stream-start") {
@@ -224,7 +224,7 @@ export class SchedulerLink {
         continue;
       }
       const message = schedulerToClient.read(each);
-      // A scheduler of a later version may say more than this client knows.
+      // Skip unknown messages, which may come from a newer scheduler.
       if (message.op === null) continue;
       if (message.op === "close") this.#farewell = farewell;
       if (message.op === "stream-closed") {
@@ -249,7 +249,7 @@ function keyCount(message: ClientToScheduler): number {
 
 type Identity = Pick<SchedulerLink, "isDask" | "httpPort">;
 
-/** Asked before registering: a scheduler in Python takes ours for a mistake. */
+/** Identifies the scheduler before registering, because Dask's would reject acme's registration. */
 async function askIdentity(connection: Connection, options: LinkOptions): Promise<Identity> {
   const timer = new Timer(() => connection.abort("it did not identify itself"), options.timeoutMs);
   try {
@@ -269,16 +269,15 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
   }
 }
 
-/** A message as it goes out. */
 type Outgoing = Readonly<Record<string, unknown>> & { readonly op: string };
 
 interface Translated {
   readonly messages: Outgoing[];
-  /** What a scheduler of ours would have said at once. */
+  /** The replies that acme's scheduler would send, simulated locally. */
   readonly replies: SchedulerToClient[];
 }
 
-/** Translates what a client has to say. */
+/** Translates client messages for Dask's scheduler. */
 function toDask(messages: readonly ClientToScheduler[]): Translated {
   const translated: Translated = { messages: [], replies: [] };
   for (const message of messages) translate(message, translated);
@@ -290,7 +289,8 @@ function translate(message: ClientToScheduler, { messages, replies }: Translated
     case "update-graph": {
       if (message.graph === undefined) return;
       messages.push(...daskUpdates(message.graph));
-      // Its reports follow in order, so that the next word about a key is about this graph.
+      // Dask does not acknowledge graphs. Its reports are ordered, so treat later ones as being about this
+      // graph.
       replies.push({ op: "graph-received", sequence: message.sequence ?? 0 });
       return;
     }
@@ -313,7 +313,7 @@ function translate(message: ClientToScheduler, { messages, replies }: Translated
 const require = createRequire(import.meta.url);
 const { version } = require("@acme/client/package.json") as { version: string };
 
-/** dask's shape of the versions of one process. */
+/** Returns this process's versions in Dask's format. */
 export const hostVersions = (): object => ({
   host: { node: process.versions.node, OS: process.platform, machine: process.arch },
   packages: { acme: version },

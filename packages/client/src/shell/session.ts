@@ -1,5 +1,5 @@
-// The life of one client: its core, its records, its connection to the scheduler and the way back
-// after that was lost. Public classes stand on this; it knows no user values.
+// `Session` is the connection state behind a `Client`: it drives the core, holds the records of futures,
+// and connects and reconnects to the scheduler. It is unrelated to the session of a run.
 
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
@@ -34,7 +34,7 @@ import { StepLoop } from "./step-loop.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
 
 interface SessionOptions extends Omit<ConnectOptions, keyof Contact>, Contact {
-  /** Key of the task that opens it, if it is one of the same cluster. */
+  /** The key of the task that opens the client, if that task runs on the same cluster. */
   readonly ownTask?: string | undefined;
   readonly cluster?: ClusterHandle | undefined;
 }
@@ -51,7 +51,7 @@ export type CallOptions = WaitOptions;
 export class Session {
   readonly id: ClientId = clientId(`Client-${randomUUID()}`);
   readonly graphs: GraphQueue;
-  /** Texts of Python functions. */
+  /** The Python functions that this client keeps on the cluster. */
   readonly sources: SessionSources;
   readonly fired = new FiredTasks(this);
   /** Undefined if values go through the scheduler. */
@@ -59,17 +59,17 @@ export class Session {
   readonly maxPending: number;
   /** The object of the cluster, if the client was connected to one. */
   readonly cluster: ClusterHandle | undefined;
-  /** Calls that are on their way to the core. */
+  /** The number of calls that are being packed and have not reached the core. */
   packing = 0;
-  /** Running maps that have said that they wait for workers, which need not be said again. */
+  /** The number of maps that have reported waiting for workers, which makes the scheduler's warning redundant. */
   mapsThatWait = 0;
   readonly #options: SessionOptions;
-  /** Within a process bytes are handed over as they are. */
+  /** Whether the connection is in-process, and so passes bytes without copying. */
   readonly #sharesBytes: boolean;
   readonly #pool: RpcPool;
-  /** Of its own: what ends a wait, such as the release of a lock, must not stand behind it. */
+  /** A separate pool for blocking requests, so that a lock's release cannot queue behind its waiters. */
   readonly #waitingPool: RpcPool;
-  /** Of requests that may wait for what clients share. */
+  /** The queues for blocking requests to variables, queues, events and semaphores. */
   readonly lines: Lines = new Lines();
   readonly scatterLines: Lines = new Lines(clientLimits.scatteringBytes);
   readonly #loop: StepLoop;
@@ -79,7 +79,7 @@ export class Session {
   readonly #closing = new AbortController();
   readonly #leaveExecutor = holdExecutor();
   #link: SchedulerLink | undefined;
-  /** Undefined: the connection itself keeps the process alive. */
+  /** Set by `unref()`. Until then the connection itself keeps the process alive. */
   #awake: StayAwake | undefined;
   #lastLink = 0;
   #connectionChanges = 0;
@@ -118,7 +118,7 @@ export class Session {
     const timeoutMs = options.timeoutMs ?? clientLimits.connectMs;
     try {
       await session.#find(timeoutMs, options.signal);
-      // The worker of a task has said so once for all of them.
+      // Inside a task, the worker has already given this warning.
       const warning = options.ownTask ? undefined : plaintextWarning(options.address);
       if (warning !== undefined) session.#log("warn", "plaintext", warning);
       return session;
@@ -128,7 +128,7 @@ export class Session {
     }
   }
 
-  /** Of the scheduler. */
+  /** The scheduler's address. */
   get address(): string {
     return this.#address;
   }
@@ -137,7 +137,7 @@ export class Session {
     return this.#link !== undefined;
   }
 
-  /** Calls that have not ended. */
+  /** The number of unfinished calls. */
   get pending(): number {
     return this.packing + this.#records.pending;
   }
@@ -146,12 +146,12 @@ export class Session {
     return this.#closedBecause === undefined;
   }
 
-  /** The scheduler is one of dask's own, which runs what Python can be told of. */
+  /** Whether the scheduler is Dask's own, which accepts only pickled tasks. */
   get isDask(): boolean {
     return this.#isDask;
   }
 
-  /** Null: it has none, or who connected by its address alone does not know the token. */
+  /** Null if there is no dashboard, or if the client connected by address and lacks the token. */
   get dashboard(): Dashboard | null {
     const { isDask = false, httpPort = null } = this.#link ?? {};
     if (!isDask || httpPort === null) return this.#options.dashboard();
@@ -160,27 +160,27 @@ export class Session {
   }
 
   /**
-   * Counts connections to the scheduler and their losses. What was told at another count may be
-   * unknown to it, or have come before what it needs: it may have been started anew.
+   * Counts connects and disconnects. If the count has changed since a message was sent, the scheduler may
+   * have restarted, and may have missed the message or received it before its dependencies.
    */
   get connectionChanges(): number {
     return this.#connectionChanges;
   }
 
-  /** Counts the schedulers that this client has had: each knows only what it was told itself. */
+  /** Counts the distinct schedulers that this client has used. Each starts without the previous one's state. */
   get schedulers(): number {
     return this.#schedulers;
   }
 
-  /** Whether there is a scheduler again by then. @throws ClientClosedError, the signal's reason */
+  /** Waits for a reconnect, and returns false on timeout. @throws ClientClosedError, the signal's reason */
   async untilConnected(signal: AbortSignal | undefined, untilMs: number): Promise<boolean> {
-    // A call may learn of a loss before the connection does.
+    // Pause at least once, because a request may fail before the stream notices the disconnect.
     do {
       await delay(clientLimits.reconnectBackoffMs, undefined, { signal }).catch(() => {});
       signal?.throwIfAborted();
     } while (this.isOpen && !this.isConnected && performance.now() < untilMs);
     this.assertOpen();
-    // The stream may seem sound for long while no request gets a connection.
+    // Check the deadline too: the stream can look healthy while every request fails to connect.
     return this.isConnected && performance.now() < untilMs + clientLimits.lateAnswerMs;
   }
 
@@ -190,10 +190,10 @@ export class Session {
   }
 
   /**
-   * A request to the scheduler.
+   * Sends a request to the scheduler and returns the reply.
    *
-   * @param mayWait - for what other requests do
-   * @throws RpcError, ConnectionClosedError, ClientClosedError, …
+   * @param mayWait - whether the request can block until another request unblocks it
+   * @throws RpcError, ConnectionClosedError, ClientClosedError and other connection errors
    */
   async call(
     request: SchedulerCall,
@@ -223,7 +223,7 @@ export class Session {
     return this.#records.has(key);
   }
 
-  /** Takes over keys that the scheduler made for this client (scatter). */
+  /** Creates records for keys that already exist on the scheduler, such as scattered data. */
   desire(keys: readonly TaskKey[]): FutureRecord[] {
     this.expectMore();
     const records = keys.map((key) => this.adopt(key));
@@ -243,10 +243,9 @@ export class Session {
   }
 
   /**
-   * Gives futures up. A task goes with the last future of this client that wants it; others that
-   * want the same one get its result.
+   * Cancels futures. A task is cancelled only if no other future of this client refers to it.
    *
-   * @param because - what whoever waits for them is told; default: that they were cancelled
+   * @param because - the error that waiters receive; a CancelledError by default
    */
   giveUp(records: readonly FutureRecord[], because: Error | null = null): void {
     const alone: TaskKey[] = [];
@@ -269,12 +268,12 @@ export class Session {
     this.#log("warn", event, message);
   }
 
-  /** Somebody waits for a task that has not ended. If that is a task itself, its slot may be needed. */
+  /** Called before waiting for a task. If the client runs in a task, frees that task's slot to avoid deadlock. */
   waits(): void {
     if (this.#options.ownTask !== undefined) secede();
   }
 
-  /** Asks for the values of settled or pending records; their waiters are told. */
+  /** Requests the results of records, which are delivered to their waiters when available. */
   want(records: readonly FutureRecord[]): void {
     this.#awake?.touch();
     this.#loop.postKeys(
@@ -284,8 +283,8 @@ export class Session {
   }
 
   /**
-   * Somebody waits for the value of a task, or has given up waiting for now: then it runs after all
-   * that others wait for.
+   * Counts the callers waiting for a result. When the last one gives up, the task is postponed behind tasks
+   * that are still awaited.
    */
   awaited(record: FutureRecord, isAwaited: boolean): void {
     record.waits += isAwaited ? 1 : -1;
@@ -300,18 +299,18 @@ export class Session {
     return !record.isSettled && !record.isReleased && this.#records.isAlone(record);
   }
 
-  /** Something for the scheduler after all that was said before; for the next connection if need be. */
+  /** Sends a message to the scheduler in order, queuing it while disconnected. */
   say(message: ClientToScheduler): void {
     this.#loop.post({ type: "said", message });
   }
 
-  /** Has the events of a topic passed on, as long as this connection lasts. */
+  /** Subscribes to a topic's events for the duration of the current connection. */
   subscribe(topic: string, listener: (event: WireMap) => void): void {
     this.#subscribers.set(topic, listener);
     this.say({ op: "subscribe-topic", topic });
   }
 
-  /** Whoever wants these keys loses them. */
+  /** Cancels all of this client's futures with these keys. With `force`, other clients' too. */
   cancel(keys: readonly TaskKey[], force: boolean): void {
     this.#loop.now({ type: "cancelled", keys, force });
   }
@@ -341,7 +340,7 @@ export class Session {
     await Promise.all(parts.map((part) => part?.close()));
   }
 
-  /** Whose place is looked up may have moved by the time it answers. */
+  /** Connects for the first time. Looks up the address between attempts, since the scheduler may move. */
   async #find(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
     for (;;) {
@@ -358,7 +357,7 @@ export class Session {
   }
 
   async #locate(): Promise<void> {
-    // While there is none, the last address is as good as any.
+    // Keep the last address if the lookup fails.
     this.#address = (await this.#options.locate?.().catch(() => undefined)) ?? this.#address;
   }
 
@@ -413,7 +412,7 @@ export class Session {
         return;
       } catch (error) {
         if (!isAcmeError(error)) throw error;
-        // Somebody who waits for a result keeps the process alive; nobody else does.
+        // Keep the process alive only if there are unfinished futures.
         const ref = this.#isAwaited();
         await delay(pauseMs, undefined, { signal, ref }).catch(() => {});
         pauseMs = Math.min(pauseMs * 2, clientLimits.reconnectBackoffMaxMs);
@@ -426,13 +425,13 @@ export class Session {
     );
   }
 
-  /** Nobody asked for it, so that the program may want to know. */
+  /** Closes the client and logs the reason, since the program did not ask for this. */
   async #end(level: ClientLogEntry["level"], reason: string): Promise<void> {
     this.#log(level, "closed", `this client is closed: ${reason}`);
     await this.close(reason);
   }
 
-  /** The configuration is read only now: most clients never get here, and tasks open many. */
+  /** Schedules a collection if enabled. Loads the configuration lazily, as tasks open many short-lived clients. */
   #collectGarbage(mayWait: boolean): void {
     try {
       this.#mayCollect ??= loadConfig().getBoolean("client.collect-garbage", true);
@@ -453,7 +452,7 @@ export class Session {
     if (out.toScheduler.length > 0) this.#link?.send(out.toScheduler);
     for (const request of out.gather) void this.#gather(request);
     for (const settled of out.settled) {
-      // It runs again, and may be waited for.
+      // The task runs again, so the process must stay alive for it.
       if (settled.status === "lost" || settled.status === "pending") this.#awake?.touch();
       this.#records.settle(settled);
     }

@@ -1,5 +1,5 @@
-// Runs the client core with the loop that drives every core. Puts keys of one kind that are told in
-// a row into one event, since futures come and go one by one.
+// Drives the client core with `TurnLoop`. Merges consecutive key events of the same type, since futures are
+// created and released one at a time.
 import { TurnLoop } from "@acme/comm";
 import type { TaskKey } from "@acme/protocol";
 import {
@@ -25,7 +25,7 @@ export class StepLoop extends TurnLoop<ClientEvent, ClientOutbox> {
         return out;
       },
       act: carryOut,
-      // The connection keeps the process alive as long as something can come of it.
+      // The connection keeps the process alive when needed, so the loop's timers need not.
       keepsAlive: false,
     });
   }

@@ -1,5 +1,5 @@
-// Calls on their way to the scheduler: first without keys, then with keys, then posted, when each
-// has its record. Futures look here until then. A call that cannot be packed ends here.
+// Tracks a group of calls from submission until their futures have records. The calls are packed, then
+// "named" (given keys), then posted to the core. A packing error is stored here.
 import type { TaskKey } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
 import type { FutureRecord } from "./future-record.js";
@@ -12,22 +12,22 @@ export class Submission {
   /** Why the calls could not be packed. */
   failure: unknown = null;
   readonly #named = deferred();
-  /** Keys are known and the calls stand in line; rejects if they cannot be packed. */
+  /** Resolves when the calls have keys and are queued. Rejects if they cannot be packed. */
   readonly named = this.#named.promise;
   readonly #done = deferred();
-  /** Posted or failed; never rejects. */
+  /** Resolves when the calls have been posted or have failed. Never rejects. */
   readonly done = this.#done.promise;
   isNamed = false;
   /** Calls that were released before they were posted. */
   readonly releasedEarly: number[] = [];
-  /** Calls that are to run without a future, told before they were posted. */
+  /** Calls that were passed to `fireAndForget` before they were posted. */
   readonly firedEarly: number[] = [];
 
   constructor(keys: readonly TaskKey[] | null) {
     this.keys = keys;
   }
 
-  /** For keys the scheduler knows already. */
+  /** Creates a completed submission for keys that the scheduler already knows. */
   static ofRecords(records: readonly FutureRecord[]): Submission {
     const submission = new Submission(records.map((record) => record.key));
     submission.markNamed(submission.keys as readonly TaskKey[]);

@@ -1,5 +1,5 @@
-// From calls to a submission: packs them, names them, and puts them in line for the next graph
-// update. What cannot be packed fails its submission, never the process.
+// Submits calls: packs them, assigns keys, and queues them for the next graph update. A packing error fails
+// the submission's futures instead of being thrown.
 
 import { CallTimeoutError } from "@acme/calls";
 import type { TaskKey } from "@acme/protocol";
@@ -16,14 +16,14 @@ import type { FutureRecord } from "./future-record.js";
 import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
-/** For packing calls that this session is to send. */
+/** Returns the context for packing this client's calls. */
 export const packContext = (session: Session, loans?: Loans): PackContext => ({
   name: (value) => value.keyFor(session, loans),
   packFunction: session.isDask ? packByName : undefined,
   onRanks: (ranks) => void lookForTeams(session, ranks),
 });
 
-/** @param keys - null: named by content */
+/** Submits calls of one function. If `keys` is null, the keys are content hashes. */
 export function submitCalls(
   session: Session,
   calls: CallsToPack,
@@ -42,9 +42,11 @@ export function submitCalls(
 }
 
 /**
- * @param count - how many futures there will be
- * @param keys - of the futures, in order; null: those of the batches
- * @param pack - makes the batches; called at once
+ * Starts packing batches, and queues them once they are packed.
+ *
+ * @param count - the number of futures
+ * @param keys - the futures' keys in order, or null to use the keys of the batches
+ * @param pack - creates the batches; called synchronously
  * @throws ClientClosedError, TooManyPendingError, the reason of a signal that has aborted
  */
 export function submitBatches(
@@ -94,7 +96,7 @@ export function submitBatches(
   return submission;
 }
 
-/** What has not ended when the signal aborts or the time is over is given up, wherever it is. */
+/** Cancels the unfinished calls when the signal aborts or the time limit expires. */
 function endEarly(
   session: Session,
   submission: Submission,
@@ -106,7 +108,7 @@ function endEarly(
       await submission.done;
       session.giveUp(unsettled(), new CallTimeoutError(timeLimitMs));
     }, timeLimitMs);
-    // Whoever waits for the result keeps the process alive.
+    // The time limit alone must not keep the process alive.
     timer.unref();
     // Results may be lost with their worker and computed again: the limit holds until they are released.
     const isOver = (record: FutureRecord) => record.status === "cancelled";

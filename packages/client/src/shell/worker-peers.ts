@@ -1,5 +1,5 @@
-// The workers as this client reaches them: asks one for values or gives it some, and remembers for
-// a while which do not answer. Whoever is refused here goes through the scheduler instead.
+// Transfers data directly to and from workers, and temporarily avoids workers that do not respond. When a
+// direct transfer fails, the data goes through the scheduler instead.
 
 import { RpcPool, type Security } from "@acme/comm";
 import {
@@ -23,7 +23,7 @@ export class WorkerPeers {
   readonly #pool: RpcPool;
   /** When each worker that did not answer may be asked again. */
   readonly #silentUntilMs = new Map<string, number>();
-  /** How many calls are under way to each worker. */
+  /** The number of requests in flight to each worker. */
   readonly #underWay = new Map<string, number>();
   readonly #stillThere: StillThere;
   #lookTimer: NodeJS.Timeout | undefined;
@@ -34,17 +34,17 @@ export class WorkerPeers {
   }
 
   isReachable(address: string): boolean {
-    // Within a process bytes are handed over as they are, and would not be the receiver's own.
+    // An in-process connection does not copy bytes, so both sides would share the same memory.
     if (address.startsWith("inproc:")) return false;
     return (this.#silentUntilMs.get(address) ?? 0) < performance.now();
   }
 
-  /** Those that did not answer lately. */
+  /** Returns the workers that recently failed to respond. */
   unreachable(): string[] {
     return [...this.#silentUntilMs.keys()].filter((address) => !this.isReachable(address));
   }
 
-  /** Values that the worker has; none if it is busy or not to be reached. */
+  /** Fetches results from a worker. Returns an empty map if the worker is busy or unreachable. */
   async take(address: string, keys: readonly TaskKey[]): Promise<Map<TaskKey, Serialized>> {
     const request = { op: "get_data", keys: keys.map(wireKey), who: null };
     const reply = await this.#call(address, request, true);
@@ -52,7 +52,7 @@ export class WorkerPeers {
     return data instanceof Map ? readValues(data) : new Map();
   }
 
-  /** @returns whether the worker has them now, as far as it could tell */
+  /** Sends values to a worker, and returns whether it confirmed them. */
   async give(address: string, values: Values): Promise<boolean> {
     const data = new Map(Array.from(values, ([key, value]) => [wireKey(key), value] as const));
     const request = { op: "update_data", data };
@@ -83,7 +83,7 @@ export class WorkerPeers {
     }
   }
 
-  /** A worker whose machine hangs or is off closes no connection; the scheduler gives it up in time. */
+  /** Aborts requests to workers that the scheduler has removed. A dead machine never closes its connections. */
   async #look(): Promise<void> {
     const asked = [...this.#underWay.keys()];
     if (asked.length === 0) {
@@ -99,7 +99,7 @@ export class WorkerPeers {
     }
   }
 
-  /** Workers come and go for months. */
+  /** Removes expired entries, which would otherwise pile up in a long-lived client. */
   #forgetOldSilence(): void {
     for (const address of this.#silentUntilMs.keys()) {
       if (this.isReachable(address)) this.#silentUntilMs.delete(address);
@@ -113,13 +113,13 @@ export function bytesOf(values: Values): number {
   return bytes;
 }
 
-// Carries out one gather request: from the workers directly, and what is left through the scheduler,
-// which answers with all values or a list of what is missing, so that the rest is asked for again.
+// A gather first fetches directly from the workers, then asks the scheduler for the rest. The scheduler
+// replies with either all values or the missing keys, in which case the other keys are requested again.
 
 /**
- * Never rejects for operating errors: the event tells.
+ * Performs one gather request. Operational errors are returned as a `gather-failed` event.
  *
- * @param peers - undefined: everything goes through the scheduler
+ * @param peers - if undefined, everything goes through the scheduler
  */
 export async function runGather(
   { gatherId, keys, holder }: GatherRequest,
@@ -167,15 +167,15 @@ function readValues(data: WireMap): Map<TaskKey, Serialized> {
   return values;
 }
 
-// Fetches values from the workers that hold them. Takes what comes at once; what is missing, busy
-// or out of reach is left to the scheduler, which knows what to do about each.
+// Direct fetches are not retried. Results that are missing, or whose worker is busy or unreachable, are
+// left to the scheduler.
 
 interface Batch {
   keys: TaskKey[];
   bytes: number;
 }
 
-/** @returns what came; not necessarily all */
+/** Fetches as many of the results as possible directly from workers. */
 async function gatherDirect(
   { keys, holder }: Pick<GatherRequest, "keys" | "holder">,
   pool: RpcPool,
@@ -201,7 +201,7 @@ async function gatherDirect(
   return values;
 }
 
-/** Empty if there is no answer: the scheduler is then asked for the values, and may tell why. */
+/** Queries the scheduler about keys. Returns an empty map on failure; the fallback gather reports errors. */
 async function askAbout(
   keys: readonly TaskKey[],
   op: string,
@@ -217,7 +217,7 @@ async function askAbout(
   }
 }
 
-/** Each key from the one of its holders that is asked for least, in messages of bounded size. */
+/** Assigns each key to its least loaded holder, and splits each worker's keys into batches by size. */
 function batchesOf(
   holders: WireMap,
   sizes: WireMap,
