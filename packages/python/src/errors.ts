@@ -1,8 +1,8 @@
-// The errors of this package: what Python could not do, what is no pickle, what has no form in
-// Python. Bounds that were exceeded are the protocol's LimitError.
+// The errors for failed Python processes, invalid pickles and unconvertible values. Exceeded limits throw
+// the protocol's LimitError instead.
 import { AcmeError } from "@acme/protocol";
 
-/** There is no Python that could do what was asked, or it failed at it. */
+/** No suitable Python is available, or it failed to handle a request. */
 export class PythonError extends AcmeError {
   readonly code: "PYTHON_UNAVAILABLE" | "PYTHON_FAILED";
 
@@ -31,7 +31,7 @@ function adviceFor(why: string): string {
   return "native code has crashed, or os._exit() was called; see the log of the call";
 }
 
-/** Bytes that are no pickle this package reads: damaged, hostile, or of a protocol before 2. */
+/** A pickle is damaged or uses an unsupported protocol (older than 2). */
 export class PickleFormatError extends AcmeError {
   readonly code = "PICKLE_FORMAT";
   /** Byte offset inside the pickle. */
@@ -48,7 +48,7 @@ export class PythonValueError extends AcmeError {
   readonly code = "PYTHON_VALUE";
 }
 
-/** A run spec is damaged, of a release of dask that is not known, or asks for the impossible. */
+/** A run spec is damaged, inconsistent, or from an unsupported Dask release. */
 export class RunSpecError extends AcmeError {
   readonly code = "RUN_SPEC";
 }

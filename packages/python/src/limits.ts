@@ -1,48 +1,44 @@
-// Every bound of this package by name, with its unit: sizes that Python's answers and pickles may
-// have, and times that its processes may take.
+// The size limits of pickles and Python's answers, and the timeouts of Python processes.
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
 export const pythonLimits = Object.freeze({
-  /** Pieces in one answer of Python: a head and buffers of one slab of tasks. */
+  /** The maximum pieces in one answer from Python: a header and the buffers of one slab of tasks. */
   pieces: 1_000_000,
-  /** For what a process printed before it died, such as the trace of a crash. */
+  /** How long to wait for a dead process's last output, such as a crash trace. */
   lastWordsMs: 50,
-  /** Bytes of one answer: a slab with the buffers that are new in it. */
+  /** The maximum size of one answer: a slab and its new buffers. */
   answerBytes: 16_384 * MiB,
-  /** Bytes of the graph of one task that is read without Python. */
+  /** The largest single-task graph that is unfolded without Python. */
   quickBytes: 64 * 1024,
-  /** For a helper process to import dask; a cold disk is slow. */
+  /** The timeout for a helper process to import Dask, which is slow with a cold disk cache. */
   helperStartMs: 120_000,
-  /** For it to give one answer: a large graph is unfolded as a whole before the first. */
+  /** The timeout for one answer from the helper, which unfolds a whole graph before it first answers. */
   helperAnswerMs: 900_000,
-  /** Starts within so much time, above which it is left alone. */
+  /** The helper is not restarted while it has died this many times within `helperDeathsMs`. */
   helperDeaths: 10,
   helperDeathsMs: 300_000,
-  /** Before it is started again after it could not be. */
+  /** The delay before retrying a helper that failed to start. */
   helperRetryMs: 20_000,
-  /** Characters kept of what it writes to standard error. */
+  /** How many trailing characters of the helper's stderr are kept. */
   lastWords: 4096,
 });
 
-/**
- * Bounds on pickles and on the values made from them. They come from peers: what exceeds a bound is refused
- * before memory is spent on it.
- */
+/** Limits on pickles and their values. Pickles come from peers, so these are checked before allocating. */
 export const pickleLimits = Object.freeze({
   /** Bytes of one pickle, its out-of-band buffers not included. */
   pickleBytes: 512 * MiB,
   /** Values in one pickle: an empty tuple of one byte takes 50 in memory. */
   nodes: 2 ** 24,
-  /** Open marks while reading: collections that are being filled inside each other. */
+  /** The maximum number of open MARK opcodes while reading, which limits nesting. */
   openMarks: 2 ** 16,
-  /** Bytes of one whole number; reading one takes longer than its length. */
+  /** The maximum size of an integer, since parsing takes more than linear time. */
   integerBytes: 64 * KiB,
-  /** Nested collections and objects that are written, or turned into values. */
+  /** The maximum nesting depth when writing a pickle or converting it to values. */
   depth: 512,
-  /** Of one array; NumPy 2 allows as many. */
+  /** The maximum dimensions of an array, as in NumPy 2. */
   dimensions: 64,
-  /** Bytes from which memory goes beside a pickle of values instead of into it. */
+  /** Buffers of at least this size are written out of band. */
   outOfBandBytes: 4 * KiB,
 });

@@ -1,5 +1,5 @@
-// The Python programs of this package, which lie beside the code as files: as texts, and as calls
-// that carry a program to wherever Python runs. Must not know what the programs do.
+// Loads the Python programs in `texts/`, and embeds them in pickles and expressions, so that they can run
+// in any Python process without being installed.
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -48,7 +48,7 @@ export const pythonArguments = (role: PythonRole): string[] => [
   role,
 ];
 
-/** Beside the manifest: programs of other packages may carry this code inside. */
+/** Locates a program relative to package.json, because this code may be bundled into another package. */
 const textFile = (name: PythonTextName): URL => {
   const manifest = createRequire(import.meta.url).resolve("@acme/python/package.json");
   return new URL(`texts/${name}.py`, pathToFileURL(manifest));
@@ -65,10 +65,10 @@ export interface RunFields<Keywords = Uint8Array> {
 const requested = new Map<string, Uint8Array>();
 
 /**
- * A request that makes any unmodified dask worker call a function of one of our programs.
+ * Builds a request that makes an unmodified Dask worker call a function of one of these programs.
  *
- * @param functionName - no user's function may have this name: the worker logs each that it is asked
- *   to run, which users may be shown, and what they did not ask for is left out
+ * @param functionName - must differ from any user's function name, because requests with this name are
+ *   filtered out of the worker's log
  */
 export function runRequest<Keywords>(
   program: PythonTextName,
@@ -83,14 +83,14 @@ export function runRequest<Keywords>(
   return { op: "run", function: call, kwargs, wait: true };
 }
 
-/** For whatever runs a program first: keeps requests for this function out of the worker's log. */
+/** Returns a Python expression that hides requests for this function from the worker's log. */
 export const unlogged = (functionName: string): string =>
   "__import__('logging').getLogger('distributed.worker')" +
   `.addFilter(lambda r: r.args != ('${functionName}',))`;
 
 const functions = new Map<string, PickleNode>();
 
-/** A function of a program, in a pickle; a process that has run the program parses no text of it. */
+/** Returns a pickle node for a program's function. Each process parses the program only once. */
 export function programFunction(
   name: PythonTextName,
   functionName: string,
@@ -108,15 +108,15 @@ const moduleOf = (name: PythonTextName): string =>
   `_acme_${name}_${createHash("sha256").update(pythonText(name)).digest("hex").slice(0, 12)}`;
 
 /**
- * A Python program as one expression for `eval`, whose value is a function of it: no file of ours need be
- * where it runs. A process runs each program once, however often it is asked.
+ * Returns an expression for `eval` that contains a whole program and evaluates to one of its functions, so
+ * that no acme file is needed where it runs. Each process loads the program only once.
  *
- * @param once - evaluated when the program has run; gives None
+ * @param once - an expression to evaluate after loading; it must return None
  */
 function programExpression(name: PythonTextName, functionName: string, once = "None"): string {
   const program = JSON.stringify(pythonText(name));
   const module = moduleOf(name);
-  // Others find it when all of it is there, and all the same one.
+  // Register the module only once it is fully loaded. `setdefault` makes all threads use the same one.
   return (
     `(lambda known, make: (known.get('${module}') or known.setdefault('${module}', make())))(` +
     `__import__('sys').modules, lambda: (lambda m: exec(compile(${program}, '<${module}>', ` +
@@ -124,20 +124,20 @@ function programExpression(name: PythonTextName, functionName: string, once = "N
   );
 }
 
-/** The expression for what makes keyword arguments of the named inputs of a map. */
+/** Returns an expression for the function that turns a map's named inputs into keyword arguments. */
 export const keywordRule = (): string => programExpression("keywords", "by_name");
 
-/** The expression for what gives a result the form in which it is stored or handed back. */
+/** Returns an expression for the function that converts a result to its stored or returned form. */
 const resultRule = (): string =>
   `__import__('functools').partial(${programExpression("fields", "with_fields")}, ` +
   `${programExpression("results", "stored")})`;
 
-/** A function in a text. */
+/** A function defined by source text. */
 export interface PythonSource {
   readonly text: string;
-  /** What tracebacks call the text. */
+  /** The file name shown in tracebacks. */
   readonly filename: string;
-  /** Its name in the text; dots lead into classes. */
+  /** The function's qualified name, such as `Model.fit`. */
   readonly name: string;
   /** The function itself, if Python has pickled it. The text then only imports the modules that it uses. */
   readonly pickled?: PickledFunction | undefined;
@@ -149,33 +149,37 @@ export interface PythonImport {
   readonly name: string;
 }
 
-/** How the calls of a map are made: what becomes of their output and of what they give. */
+/** How the printed output and the results of a map's calls are handled. */
 export interface PythonCallRules {
-  /** Begin of the names of logs. */
+  /** The prefix of log file names. */
   readonly name: string;
-  /** Folder of the logs; null: none are kept. */
+  /** The log folder, or null to keep no logs. */
   readonly logs: string | null;
-  /** Bytes of one log, characters of its end in a report, and of its begin that go back. */
+  /** The maximum size of a log. `tail` and `shown` are the characters returned from its end and start. */
   readonly bytes: number;
   readonly tail: number;
   readonly shown: number;
   /**
-   * `value`: as it is. `datasets`: as ACME stores it; `stacked`: the same for a result that is part of
-   * a larger array. `nothing`: nobody wants it. `bytes`: the bytes of its pickle, for pickled functions only.
+   * The format of a result:
+   * - `value`: unchanged.
+   * - `datasets`: as the original ACME stores it.
+   * - `stacked`: like `datasets`, for a result that is part of a larger array.
+   * - `nothing`: discarded.
+   * - `bytes`: its pickle, for pickled functions only.
    */
   readonly form: "value" | "datasets" | "stacked" | "nothing" | "bytes";
 }
 
 interface Called {
-  /** What messages call the text; default: its `filename`. */
+  /** The name of the source in messages; its `filename` by default. */
   readonly place?: string | undefined;
-  /** The calls are those of a map: their first arguments are its number and the attempt. */
+  /** Set for a map's calls, whose first arguments are the call number and the attempt. */
   readonly rules?: PythonCallRules | undefined;
 }
 
 /**
- * What to call, and with what, to have a function that is named or made from source text: any Python worker
- * can do it, since the call carries the program that does so.
+ * Returns a call that loads a function by name or from source. It contains the loader, so any Python worker
+ * can run it.
  */
 export function sourceCall(
   source: PythonSource | PythonImport,
@@ -197,7 +201,7 @@ export function sourceCall(
     facts.set("by_name", keywordRule());
     facts.set("rules", new Map(Object.entries({ ...rules, stored: resultRule() })));
   }
-  // By nothing but builtins, which a scheduler in Python can pickle again.
+  // Use only builtins, so that Dask's scheduler can pickle the call again.
   const names = new Map<string, PickleNode>([
     ["loader", loader],
     ["facts", facts],

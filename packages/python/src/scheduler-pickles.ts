@@ -1,5 +1,5 @@
-// All that a scheduler has read and written of pickles, in one object that it can be given: the
-// scheduler itself knows no pickle.
+// The functions that read and write pickles for the scheduler. They are passed in as one object, so that
+// the scheduler has no pickle code of its own.
 import {
   isAcmeError,
   type ProgressWish,
@@ -23,7 +23,7 @@ import { exceptionPayload, pickledException } from "./values/exceptions.js";
 const builtins = "builtins";
 
 /**
- * For `startScheduler`: what it has read and written of pickles.
+ * The pickle operations to pass to `startScheduler`.
  *
  * @example
  * ```ts
@@ -39,10 +39,10 @@ export const schedulerPickles = Object.freeze({
   uploadedFile,
 });
 
-/** Such a function is short. */
+/** An upper bound on the pickled size of the function that `asksMonitorCount` recognizes. */
 const mostBytes = 4096;
 
-/** @param pickled - a function for the scheduler */
+/** Whether a pickled function is the one with which Dask's client reads the scheduler's `monitor.count`. */
 function asksMonitorCount(pickled: Uint8Array): boolean {
   if (pickled.byteLength > mostBytes) return false;
   try {
@@ -87,7 +87,7 @@ interface Closure {
   cells: Map<PickleNode, PickleNode>;
 }
 
-/** A function as cloudpickle writes one that cannot be imported, if it is of dask's progress bars. */
+/** Returns the name and closure of a cloudpickled function of Dask's progress bars, or null for others. */
 function closureOf(node: PickleNode): Closure | null {
   if (!(node instanceof PyObject) || !isOfCloudpickle(node, "_make_function")) return null;
   const [code, globals] = node.args;
@@ -95,7 +95,7 @@ function closureOf(node: PickleNode): Closure | null {
   if (globals.get("__name__") !== progressModule || !(node.state instanceof PyTuple)) return null;
   const slots = node.state.items[1];
   if (!(slots instanceof Map)) return null;
-  // The last but one of a code object's parts, in every version of Python.
+  // The free variable names are a code object's second-to-last argument in every Python version.
   const names = code.args.at(-2);
   const values = slots.get("__closure__");
   const name = slots.get("__qualname__");
@@ -144,17 +144,17 @@ const pluginModule = "distributed.diagnostics.plugin";
 const installs = ["InstallPlugin", "PipInstall", "CondaInstall"];
 
 /**
- * Writes what workers or nannies get of a plugin of the scheduler.
+ * Returns the worker or nanny plugin that one of Dask's install or upload plugins would register.
  *
- * @param plugin - the pickled plugin of the scheduler
- * @returns null if it is another plugin, or one that has work for the scheduler alone
- * @throws PickleFormatError if it is no pickle
+ * @param plugin - the pickled scheduler plugin
+ * @returns null for any other plugin, or one that affects only the scheduler
+ * @throws PickleFormatError if the pickle is invalid
  */
 export function spreadPlugin(plugin: Uint8Array): SpreadPlugin | null {
   const node = readPickle(plugin);
   if (!(node instanceof PyObject) || !(node.state instanceof Map)) return null;
   const { state } = node;
-  // The plugin travels as it came: what is in it may be a function that only Python can write.
+  // Embed the original pickle, since it may contain a function that only Python can serialize.
   const whole = pyCall("pickle", "loads", plugin);
   const made = (name: string, ...attributes: string[]): Uint8Array => {
     const args = attributes.map((each): PickleNode => pyCall("builtins", "getattr", whole, each));
@@ -186,7 +186,7 @@ export function uploadedFile(plugin: Uint8Array): UploadedFile | null {
   if (!isUpload || !(node.state instanceof Map)) return null;
   const filename = node.state.get("filename");
   const data = node.state.get("data");
-  // A name, never a path that leads elsewhere.
+  // Accept only a plain file name, to prevent path traversal.
   const isName = typeof filename === "string" && /^[^/\\]+$/.test(filename) && filename !== "..";
   if (!isName || !(data instanceof Uint8Array)) return null;
   return { filename, data, load: node.state.get("load") !== false };

@@ -1,6 +1,5 @@
-// P2P shuffles of Python workers: what to ask one of them so that it lays out a shuffle, its
-// answer, and the plugin by which all take part. The specs of the user's data stay pickled. Must
-// not know when a shuffle is laid out, or who asked for it.
+// Supports Dask's P2P shuffles: builds the request that has a Python worker plan a shuffle, parses its
+// answer, and provides the worker plugin. The shuffle's spec stays pickled.
 import {
   decodeMessage,
   encodeMessage,
@@ -14,17 +13,13 @@ import { pyCall } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
 import { type RunFields, runRequest } from "./python-programs.js";
 
-/** The question as fields of a `run` request. */
+/** Builds the `run` request that plans a shuffle. */
 export function layoutFields({ barrier, runId, workers, aligned }: UnplacedShuffle): RunFields {
   const frames = encodeMessage({ barrier, workers, aligned, run_id: runId } as object);
   return runRequest("shuffle", "acme_lay_out", writePickle(new Map([["frames", frames]])).bytes);
 }
 
-/**
- * Reads the answer.
- *
- * @throws PythonError if it makes no sense
- */
+/** Parses a shuffle plan. @throws PythonError if it is malformed */
 export function readLayout(bytes: Uint8Array): PlacedShuffle | { error: string } {
   const read = document(bytes);
   const error = read.get("error");
@@ -60,8 +55,8 @@ function malformed(why: string, cause?: unknown): PythonError {
 }
 
 /**
- * Plugins that a scheduler gives to every Python worker, by name, pickled: that by which they take part in P2P
- * shuffles. dask's scheduler registers it at its start.
+ * Returns the pickled plugins that every Python worker needs, by name. There is only the P2P shuffle
+ * plugin, which Dask's own scheduler registers at startup.
  */
 export function standardWorkerPlugins(): Map<string, Uint8Array> {
   const plugin = pyCall("distributed.shuffle._worker_plugin", "ShuffleWorkerPlugin");

@@ -5,7 +5,7 @@ The programs are imported, so that Python caches their bytecode.
 
 import sys
 
-#: By role: the program that answers the requests, and the further programs that it gets.
+#: For each role: the module that serves requests, followed by the modules passed to it.
 ROLES = {
     "calls": ["serve"],
     "check": ["check"],
@@ -15,14 +15,14 @@ ROLES = {
 
 
 def main() -> None:
-    # Without a file, multiprocessing does not run this script again in the processes it spawns.
+    # Remove __file__, so that multiprocessing does not rerun this script in spawned processes.
     folder = globals().pop("__file__").rpartition("/")[0]
-    # Python has put that folder first, where its modules would hide those of the user.
+    # Python put this folder first on sys.path, where its modules would shadow the user's.
     if not (sys.flags.isolated or getattr(sys.flags, "safe_path", False)):
         del sys.path[0]
     package = sys.modules["_acme"] = type(sys)("_acme")
     package.__path__ = [folder]
-    # It redirects standard output, before an import can print anything.
+    # Create the wire first: it redirects stdout before any import can print.
     wire = __import__("_acme.wire").wire.Wire()
     program, *others = (getattr(__import__("_acme." + one), one) for one in ROLES[sys.argv[1]])
     program.serve(wire, *others)

@@ -37,14 +37,14 @@ class Entries:
         with self._open(facts["files"][0]) as file:
             self._archive = zipfile.ZipFile(file)
         self.names = set(self._archive.namelist())
-        #: The entries that the last call has used, and those of this one.
+        #: The entries read by the previous call and by the current call.
         self._last: dict[str, bytes] = {}
         self._used: dict[str, bytes] = {}
         self.maps: list[weakref.ref[mmap.mmap]] = []
 
     def begin_call(self) -> None:
         self._last, self._used = self._used, {}
-        # Cycles would keep the pages that the last call has changed.
+        # Reference cycles could keep the previous call's modified pages in memory.
         for generation in (1, 2):
             if any(one() is not None for one in self.maps):
                 gc.collect(generation)
@@ -53,7 +53,7 @@ class Entries:
     def read(self, name: str) -> bytes:
         data = self._used.get(name) or self._last.get(name)
         if data is None:
-            # The archive is closed in between, since NFS cannot delete a folder with an open file.
+            # Reopen the archive for each read, since NFS cannot delete a folder with an open file.
             with self._open(self._facts["files"][0]) as self._archive.fp:
                 data = self._archive.read(name)
         self._used[name] = data
@@ -62,7 +62,7 @@ class Entries:
     def buffer(self, name: str) -> Any:
         if name in self.names:
             return bytearray(self.read(name))
-        # All processes share the pages, until one writes to its own copy.
+        # Map the file copy-on-write, so that processes share its unmodified pages.
         with self._open(name) as file:
             mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
         self.maps.append(weakref.ref(mapped))
@@ -80,7 +80,7 @@ class Entries:
 
 
 class _Layer(pickle.Unpickler):
-    """One entry. A persistent id is the number of a layer and a position in that layer's memo."""
+    """Unpickles one entry. A persistent id is a layer's index and a position in its memo."""
 
     def __init__(self, entries: Entries, name: str, above: Sequence[_Layer] = ()) -> None:
         file = io.BytesIO(entries.read(name))
@@ -100,13 +100,13 @@ class _Layer(pickle.Unpickler):
 class Archive:
     def __init__(self, facts: dict[str, Any]) -> None:
         self.entries = Entries(facts)
-        #: Version 0.3.0 pickled the function and each argument on their own.
+        #: False for archives of version 0.3.0, which pickled function and arguments separately.
         self._has_layers = "shared" in self.entries.names
         for filename, lines in json.loads(self.entries.read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)
 
     def initialize(self) -> None:
-        """Makes the ``__main__`` from which every call of this process starts."""
+        """Creates the ``__main__`` from which every call of this process starts."""
         if not self._has_layers:
             return
         self._main = sys.modules["__main__"] = types.ModuleType("__main__")
@@ -120,7 +120,7 @@ class Archive:
         self._variables = dict(vars(self._main))
 
     def load(self, references: Mapping[str, str]) -> tuple[Any, dict[str, Any]]:
-        """New copies of the function, and of the arguments by name."""
+        """Returns fresh copies of the function and of its arguments, by name."""
         if not self._has_layers:
             self.entries.begin_call()
             function = _Layer(self.entries, "function").value
@@ -154,5 +154,5 @@ class Archive:
 
 
 def linked_entry(references: Mapping[str, str]) -> str:
-    """The name of the entry with those of a call's own arguments that share objects."""
+    """Returns the name of the entry that holds a call's arguments if they share objects."""
     return "linked " + " ".join(k + one for k, one in sorted(references.items()) if one[0] == "#")

@@ -1,8 +1,8 @@
-"""Says which interpreter this is, what is wrong with a function's file, and what that imports.
+"""Reports the interpreter's version, problems in a function's file, and the file's imports.
 
-It is started before a map, so that a typing error costs no wait in a queue. ``interpreter.ts`` is
-the other side. Python 3.6 can run this file and report its version, so the programs that need a
-newer one are imported late.
+``interpreter.ts`` runs this before a map, so that a typo is found before any wait in a queue.
+Python 3.6 must be able to run this file and report its version, so modules that need a newer
+version are imported late.
 """
 
 import ast
@@ -17,7 +17,7 @@ from typing import Any
 
 
 def problem_of(text: str, place: str, name: str) -> str:
-    """Empty if the text may well define the name."""
+    """Returns why the source cannot define the name, or "" if it might."""
     try:
         tree = ast.parse(text, place)
     except (SyntaxError, ValueError) as error:
@@ -35,7 +35,7 @@ def problem_of(text: str, place: str, name: str) -> str:
 def examine(request: "dict[str, Any]", name: str, search: Any) -> "dict[str, object]":
     """Checks the module ``name`` without running any of the user's code."""
     facts = request["function"]
-    # An installed package may make submodules when it runs, as os does with os.path.
+    # Stop at an installed package, which may create submodules on import, like os.path.
     spec = list(search.specs(name))[-1]
     path = search.file_of(spec)
     text, place = facts.get("text"), request.get("place", path)
@@ -44,10 +44,10 @@ def examine(request: "dict[str, Any]", name: str, search: Any) -> "dict[str, obj
         with contextlib.suppress(OSError, SyntaxError, ValueError), tokenize.open(path) as file:
             text = file.read()
     if "pickled" in facts:
-        # Its text has only imports.
+        # A pickled function's text contains only imports.
         text = None
     problem = "" if text is None else problem_of(text, place, facts["name"].partition(".")[0])
-    # A finder that a package has installed may fail; calls still record what they import.
+    # A third-party finder may raise. The calls still record what they import.
     with contextlib.suppress(Exception):
         search.follow(name)
     return {"problem": problem, "exists": spec is not None, "modules": search.modules()}
@@ -65,7 +65,7 @@ def serve(wire: Any) -> None:
     if sys.version_info < tuple(request["oldest"]):
         answer(interpreter)
         return
-    # Before the user's folders are on sys.path, where they could hide standard modules.
+    # Import these before the user's folders are on sys.path and can shadow standard modules.
     from . import check_call, imports, modules, places
 
     facts = request["function"]
@@ -83,5 +83,5 @@ def serve(wire: Any) -> None:
         stored.install(project, lambda *_: None)
         answer({"calls": check_call.answer({**facts, **request["calls"], "module": name})})
     finally:
-        # Threads that the import has started are not waited for.
+        # Exit without waiting for threads that the import has started.
         os._exit(0)

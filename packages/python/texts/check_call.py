@@ -1,9 +1,9 @@
-"""Says whether a function takes the inputs of a map, before the map waits in a queue.
+"""Checks that a function accepts a map's inputs, before the map waits in a queue.
 
-``check.py`` passes on the request, which ``shell-inputs.ts`` has made. A plain ``def`` is judged
-by its text. Only where that leaves doubt is the module imported, which may take long. A call is
-refused only if it is certain to fail. A request without the shapes of calls asks for the names of
-the parameters.
+The request comes from ``shell-inputs.ts`` through ``check.py``. A plain ``def`` is checked from its
+source; the module is imported only if that is inconclusive, since importing may be slow. Calls are
+rejected only if they are certain to fail. A request without ``shapes`` asks for the parameter names
+instead.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ def verdict_of(request: Request) -> dict[str, str]:
 
 
 def parameters_of(request: Request) -> dict[str, list[str]]:
-    """The ``names`` by which the function and its decorators take arguments."""
+    """Returns the parameter names of the function and its decorators."""
     outline, is_plain = _outline(request)
     function = outline if outline is not None and is_plain else _imported(request)
     layers = rules.with_wrapped(rules.layers_of(function))
@@ -56,7 +56,7 @@ def _verdict(function: Function, request: Request) -> dict[str, str]:
 
 
 def _outline(request: Request) -> tuple[Function | None, bool]:
-    """A function with the parameters that the text shows, and whether nothing can change them."""
+    """Returns a stub with the signature in the source, and whether that signature is certain."""
     name = request["name"]
     tree = ast.parse(request.get("text", ""))
     nodes = list(ast.walk(tree))
@@ -113,7 +113,7 @@ def _mismatch(function: Function, request: Request) -> str:
 
 
 def _near_miss(function: Function, request: Request) -> str:
-    """Of a dict that is passed whole, as documented, though a key of it resembles a parameter."""
+    """Returns a warning if a dict is passed whole but one of its keys resembles a parameter."""
     layers = rules.layers_of(function)
     signature = inspect.signature(layers[-1])
     for shape in request["shapes"]:
@@ -135,7 +135,7 @@ def _forwards_keywords(wrapper: Function) -> bool:
     """Whether a wrapper passes its ``**kwargs`` on untouched: others may drop or rename some."""
     code: Any = wrapper if inspect.isfunction(wrapper) else type(wrapper).__call__
     if not inspect.isfunction(code):
-        # Written in C, as lru_cache is.
+        # Assume that a wrapper written in C, such as lru_cache, forwards them.
         return True
     source = textwrap.dedent(inspect.getsource(code.__code__))
     definition = ast.parse(source).body[0]

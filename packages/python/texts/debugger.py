@@ -1,7 +1,7 @@
-"""What ``breakpoint()`` and exceptions do in the process of a function.
+"""Handles ``breakpoint()`` and post-mortem debugging in a function's process.
 
-On a worker nobody can answer a debugger, so a breakpoint fails the call. Under ``acme debug`` the
-process has the user's terminal, and an exception opens pdb.
+A worker has no terminal, so a breakpoint fails the call. Under ``acme debug`` the process has the
+user's terminal, and an exception opens pdb.
 """
 
 from __future__ import annotations
@@ -13,9 +13,9 @@ import traceback
 import types
 from typing import Any, NoReturn
 
-#: Where ``python-child.ts`` passes the user's standard input and output; the wire has 0 and 1.
+#: ``python-child.ts`` passes the user's stdin and stdout as fds 3 and 4; the wire uses 0 and 1.
 USERS_STREAMS = {3: 0, 4: 1}
-#: Of a returned value as it is shown.
+#: How many characters of a return value are shown.
 VALUE_CHARS = 1000
 
 NO_TERMINAL = (
@@ -26,7 +26,7 @@ NO_TERMINAL = (
 
 
 def refuse_breakpoints() -> None:
-    """``PYTHONBREAKPOINT`` may turn them off, or name a debugger that needs no terminal."""
+    """Makes breakpoints raise, unless ``PYTHONBREAKPOINT`` disables or redirects them."""
 
     def refuse(*_args: Any, **_keywords: Any) -> NoReturn:
         raise RuntimeError(NO_TERMINAL)
@@ -36,9 +36,9 @@ def refuse_breakpoints() -> None:
 
 
 def attach() -> None:
-    """Makes the user's streams the standard ones."""
+    """Connects stdin and stdout to the user's terminal."""
     for given, standard in USERS_STREAMS.items():
-        # A wrapper script may have closed it. The number is then the wire's, and not inheritable.
+        # If a wrapper script closed the fd, the wire has reused its number as non-inheritable.
         with contextlib.suppress(OSError):
             if os.get_inheritable(given):
                 os.dup2(given, standard)
@@ -47,7 +47,7 @@ def attach() -> None:
 
 
 def shown(value: Any, _form: str) -> tuple[str, str]:
-    """Takes the place of ``stored`` of ``results.py``."""
+    """Returns a result's shortened ``repr``. Replaces ``results.stored`` while debugging."""
     text = f"<{type(value).__name__}>"
     with contextlib.suppress(Exception):
         text = repr(value)
@@ -61,13 +61,13 @@ def has_quit(error: BaseException) -> bool:
 
 
 def quit_facts(is_attached: bool) -> dict[str, Any]:
-    """What is reported of such an end. On a worker, ``pdb.set_trace()`` quits for lack of input."""
+    """Describes a call that pdb ended. On a worker, ``pdb.set_trace()`` quits at EOF."""
     message = "it was ended in the debugger" if is_attached else NO_TERMINAL
     return {"module": "builtins", "name": "RuntimeError", "message": message, "args": [message]}
 
 
 def post_mortem(error: BaseException, own_files: tuple[str, ...]) -> None:
-    """Prints the traceback of the user's code, and opens pdb there if somebody can answer."""
+    """Prints the traceback of the user's code, and opens pdb if there is a terminal."""
     users = _users_part(error.__traceback__, own_files)
     if users is None:
         return
@@ -83,7 +83,7 @@ def post_mortem(error: BaseException, own_files: tuple[str, ...]) -> None:
 def _users_part(
     entry: types.TracebackType | None, own_files: tuple[str, ...]
 ) -> types.TracebackType | None:
-    """Without the frames that called the function."""
+    """Returns the traceback without acme's leading frames."""
     while entry is not None and entry.tb_frame.f_code.co_filename.startswith(own_files):
         entry = entry.tb_next
     return entry

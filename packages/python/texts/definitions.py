@@ -1,4 +1,4 @@
-"""Takes the functions and classes of a notebook apart, for their pickles and their fingerprints."""
+"""Inspects a notebook's functions and classes, for pickling and fingerprinting them."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ from cloudpickle import cloudpickle
 CACHED_FUNCTION: Any = type(functools.lru_cache(len))
 DEFINITIONS = (types.FunctionType, type, types.ModuleType, CACHED_FUNCTION)
 PLAIN = {type(None), bool, int, float, complex, str, bytes}
-#: The analysis of so many code objects is remembered.
+#: How many code objects have their analysis cached.
 CODES_MAX = 10_000
 
 _HEAP_TYPE = 1 << 9
 _STANDARD_LIBRARY = os.path.join(os.path.dirname(os.__file__), "")
-#: Python fills these in by itself.
+#: Attributes that Python creates automatically.
 _AUTOMATIC = {"__weakref__", "__slotnames__", "_abc_impl", "__builtins__", "__warningregistry__"}
 _AUTOMATIC |= {"__annotate__", "__annotate_func__", "__annotations_cache__"}
 _AUTOMATIC |= {"__spec__", "__loader__", "__cached__"}
-#: Functions that look up variables whose names they get as text.
+#: Functions that look up variables by a name in a string.
 _LOOKUPS = {"globals", "eval", "exec", "evaluate"}
-#: Each process has its own of these, which ``from random import gauss`` would capture.
+#: Per-process objects that must not be copied. ``from random import gauss`` captures one of them.
 _OF_PROCESS = (
     *(("random", "_inst"), ("numpy.random.mtrand", "_rand"), ("torch", "default_generator")),
     *(("os", "environ"), ("sys", "stdout"), ("sys", "stderr")),
@@ -92,7 +92,7 @@ def global_names(code: types.CodeType) -> list[str]:
             elif step.opname == "LOAD_CONST" and isinstance(step.argval, str):
                 texts.append(step.argval)
     mentioned = {name for inner in nested_codes(code) for name in inner.co_names}
-    # PyTorch's `model.eval()` is no lookup, so only a global `eval` counts.
+    # Only the global `eval` counts, since PyTorch's `model.eval()` looks nothing up.
     if not _LOOKUPS.isdisjoint(names):
         names += re.findall(r"\w+", " ".join(texts))
     elif mentioned & {"query", "eval"}:
@@ -101,7 +101,7 @@ def global_names(code: types.CodeType) -> list[str]:
 
 
 def globals_of(function: Any) -> dict[str, Any]:
-    """The global variables that have to travel with a function."""
+    """Returns the global variables that must be pickled with a function."""
     scope = {} if library_of(function) else function.__globals__
     names = global_names(function.__code__)
     variables = {name: scope[name] for name in names if name in scope}
@@ -114,7 +114,7 @@ def globals_of(function: Any) -> dict[str, Any]:
 
 
 def closure_of(function: Any) -> Iterator[tuple[str, Any, Any]]:
-    """The name, cell and value of each variable of enclosing functions that has been set."""
+    """Yields the name, cell and value of each closure variable that has a value."""
     is_functools = function.__globals__ is vars(functools)
     for name, cell in zip(function.__code__.co_freevars, function.__closure__ or ()):
         try:
@@ -143,7 +143,7 @@ def members_of(holder: Any) -> dict[str, Any]:
             members["__annotations__"] = annotations_of(holder)
     if "dispatch" in members:
         members.pop("_clear_cache", None)
-    # A flag remembers the combinations that have been used.
+    # A Flag caches the combinations that have been used.
     if isinstance(holder, enum.Flag):
         members.pop("_inverted_", None)
     if isinstance(holder, enum.EnumMeta):
@@ -160,7 +160,7 @@ def annotations_of(holder: Any) -> dict[str, Any]:
     try:
         return dict(holder.__annotations__)
     except NameError:
-        # Python 3.14 evaluates them only now.
+        # Python 3.14 evaluates annotations lazily, so an undefined name raises here.
         return {}
 
 
@@ -197,12 +197,12 @@ def home_of(value: Any) -> tuple[Any, str] | None:
 
 
 def reduce_machinery(value: Any) -> Any:
-    """Reduces the helpers of the standard library that pickle refuses; None for other values."""
+    """Reduces standard-library helpers that pickle rejects. Returns None for other values."""
     kind: Any = type(value)
     if home := home_of(value):
         return getattr, home
     if issubclass(kind, functools.cached_property):
-        # Up to Python 3.11 it has a lock.
+        # Omit the lock that cached_property has up to Python 3.11.
         return kind, (value.func,), {k: one for k, one in vars(value).items() if k != "lock"}
     if kind is functools.singledispatchmethod:
         return kind, (value.func,), {"dispatcher": value.dispatcher}

@@ -18,10 +18,10 @@ import types
 from collections.abc import Iterator
 from typing import Any
 
-#: Later calls of a process are not looked at, so that tiny calls stay fast.
+#: Only a process's first calls are watched, so that tiny calls stay fast.
 WATCHED_CALLS = 20
 GENERATORS_MAX = 16
-#: Of each global object, list or dict, so many members are searched for generators.
+#: How many members of each global object, list or dict are searched for generators.
 MEMBERS_MAX = 100
 #: With NumPy 1, a call that draws more than this is taken to have seeded the generator.
 REPLAYED_BLOCKS = 64
@@ -29,7 +29,7 @@ BLOCK_NUMBERS = 65_536
 
 
 class Watch:
-    """One generator during one call."""
+    """Watches one generator during one call."""
 
     def __init__(self, generator: Any) -> None:
         self.generator = generator
@@ -44,7 +44,7 @@ class Watch:
 
 
 class _NotesSeeding(_random.Random):
-    """Comes after random.Random in the method order, so its methods call these through super()."""
+    """Intercepts seeding: it follows random.Random in the MRO, so super() calls arrive here."""
 
     __slots__ = ()
 
@@ -81,7 +81,7 @@ class StandardWatch(Watch):
 
 
 class RandomStateWatch(Watch):
-    """NumPy's seed() drops the seed sequence of the bit generator, which draws never read."""
+    """Detects seeding through the seed sequence, which seed() drops and draws never read."""
 
     def __init__(self, generator: Any) -> None:
         super().__init__(generator)
@@ -89,7 +89,7 @@ class RandomStateWatch(Watch):
         self._first_state = self._bits.state
         self._own = self._bits._seed_seq
         if self._own is None:
-            # Only NumPy 2 can be given one.
+            # Install a seed sequence as a marker. Only NumPy 2 allows this.
             with contextlib.suppress(TypeError, ValueError):
                 self._set_sequence(sys.modules["numpy.random"].SeedSequence(0))
         self._marker = self._bits._seed_seq
@@ -123,7 +123,7 @@ class RandomStateWatch(Watch):
 
 
 class GeneratorWatch(Watch):
-    """A NumPy Generator has no seed(), but can be given the state of another stream."""
+    """A NumPy Generator has no seed(), so a switch to another stream counts as seeding."""
 
     def __init__(self, generator: Any) -> None:
         super().__init__(generator)
@@ -157,7 +157,7 @@ class TorchWatch(Watch):
         return bool(self.generator.initial_seed() != self._seed)
 
 
-#: Module, class, and how its instances are watched. Subclasses may work differently.
+#: The module, class and watcher of each generator type. Subclasses may differ and are skipped.
 KINDS: tuple[tuple[str, str, type[Watch]], ...] = (
     ("random", "Random", StandardWatch),
     ("numpy.random", "RandomState", RandomStateWatch),
@@ -166,7 +166,7 @@ KINDS: tuple[tuple[str, str, type[Watch]], ...] = (
     ("torch", "Generator", TorchWatch),
 )
 
-#: Module, variable, and what users call that generator.
+#: The module, variable and display name of each global generator.
 GLOBAL_GENERATORS = (
     ("random", "_inst", "random"),
     ("numpy.random.mtrand", "_rand", "numpy.random"),
@@ -200,7 +200,7 @@ class Draws:
                         self._digests[name] = digest.hexdigest()[:16]
 
     def take(self) -> dict[str, str]:
-        """The digests since the last time, by the name of the generator."""
+        """Returns and clears the collected digests, by generator name."""
         digests, self._digests = self._digests, {}
         return digests
 
@@ -253,7 +253,7 @@ def _is_users(path: object) -> bool:
 
 
 def _members(value: Any) -> Iterator[tuple[Any, Any]]:
-    """Runs no code of the user's, such as a __getattr__ that loads something."""
+    """Yields a value's members without running user code, such as a lazy __getattr__."""
     kind = type(value)
     if kind is types.FunctionType:
         yield from enumerate(value.__defaults__ or ())

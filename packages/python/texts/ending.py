@@ -1,8 +1,8 @@
-"""Lets the process of a function end as a script ends, also after SIGTERM.
+"""Shuts down a function's process as cleanly as a normal script, even after SIGTERM.
 
-Its open files hold the output of calls that are already done. So threads are joined, exit handlers
-run and buffers are flushed, and no further SIGTERM interrupts that: only SIGKILL does, after the
-grace period.
+Its open files may hold buffered output of finished calls. So threads are joined, exit handlers run
+and buffers are flushed. A second SIGTERM does not interrupt this; only the SIGKILL after the grace
+period does.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ TERMINATED = 128 + signal.SIGTERM
 
 
 class Ending:
-    """To be made before the user's code is imported, which may set a handler of its own."""
+    """Handles SIGTERM. Create it before importing user code, which may set its own handler."""
 
     def __init__(self) -> None:
         self.has_begun = False
@@ -38,12 +38,12 @@ class Ending:
         return self._handler() not in (signal.SIG_DFL, self._on_signal)
 
     def _handler(self) -> object:
-        """Asked for each call; signal.getsignal is slow, because it tries to make an enum."""
+        """Avoids signal.getsignal, whose enum conversion is too slow to run for every call."""
         return _signal.getsignal(signal.SIGTERM)
 
     @contextlib.contextmanager
     def between_calls(self) -> Iterator[None]:
-        """The user's handler is meant for calls, and might keep an idle process from ending."""
+        """Suspends the user's SIGTERM handler, which could keep an idle process from exiting."""
         if self._handler() == self._on_signal:
             yield
             return
@@ -58,14 +58,17 @@ class Ending:
             sys.exit(TERMINATED)
 
     def _block(self) -> None:
-        """Python drops a signal that reaches a new child early, and its pool would wait forever."""
+        """Blocks SIGTERM during a fork.
+
+        Python drops a signal that reaches a new child too early, and its pool would wait forever.
+        """
         self._forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 
     def _unblock(self) -> None:
         signal.pthread_sigmask(signal.SIG_SETMASK, self._forking.mask)
 
     def _leave_child(self) -> None:
-        """Pools end their processes with SIGTERM, and expect that to work at once."""
+        """Restores the default handler in a child, since pools expect SIGTERM to kill it."""
         if self._handler() == self._on_signal:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
         self._unblock()

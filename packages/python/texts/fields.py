@@ -1,8 +1,8 @@
-"""The named values inside a result that only Python can take apart, for the columns of its table.
+"""Extracts the named fields of a Python result, for the columns of the run's table.
 
-They are stored beside the complete value, because a pickle cannot be read without its classes, and
-does not even hold the field names of a named tuple. Notes follow them, which only the table uses:
-they have the single values of other types, such as a ``Decimal``, as numbers or text.
+The fields (the "outline") are stored next to the complete value, because a pickle cannot be read
+without its classes and lacks even a named tuple's field names. They are followed by "notes" for the
+table, which give other scalars, such as a ``Decimal``, as numbers or text.
 """
 
 from __future__ import annotations
@@ -21,26 +21,27 @@ import types
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
 from typing import Any
 
-#: As ``resultLimits`` of the client: anything with more entries is data, not a record.
+#: A value with more entries counts as data, not a record. Matches the client's ``resultLimits``.
 FIELDS_MAX = 1500
 DEPTH_MAX = 16
-#: A longer text is in the complete value only.
+#: Longer strings are stored only in the complete value.
 TEXT_MAX = 16_384
-#: Begins the bytes that ``pickled-fields.ts`` looks for.
+#: The prefixes by which ``pickled-fields.ts`` recognizes the blocks.
 SIGNATURE = b"acme fields 1\n"
 NOTES_SIGNATURE = b"acme notes 1\n"
-#: A dict with more keys that are not strings is data, such as a histogram.
+#: A dict with more non-string keys than this counts as data, such as a histogram.
 OTHER_KEYS_MAX = 100
-#: A float holds every integer up to this.
+#: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
-#: Stands for a value that is no column.
+#: The placeholder for a value that cannot be a column.
 OTHER = ...
 
 
 def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tuple[str, Any]:
-    """What ``stored`` of ``results.py`` gives, and the fields that would not be seen in it.
+    """Calls ``stored`` (see ``results.py``), and adds the fields that its output would hide.
 
-    ``named``: a dict with one entry per dataset. ``outputs``: a tuple that is stored as one value.
+    There are two extra kinds: ``named`` has a name for each dataset, and ``outputs`` is a tuple
+    that is stored as one value.
     """
     try:
         kind, content = stored(value, form)
@@ -61,7 +62,7 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
 
 
 def _unstorable_text(stored: Callable[[Any, str], Any], value: Any, error: Exception) -> str:
-    """Names the innermost part that cannot be stored either."""
+    """Returns an error message that names the innermost part that cannot be stored."""
 
     def fails(part: Any) -> bool:
         try:
@@ -99,7 +100,7 @@ def _parts_of(value: Any) -> list[tuple[str, Any]]:
 
 
 def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
-    """A tuple of numbers is stored as one array, which loses the type of each."""
+    """Records the types in a tuple of numbers, which storing it as one array would lose."""
 
     def type_of(member: Any) -> str:
         if isinstance(member, bool):
@@ -115,9 +116,9 @@ def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
 
 
 def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:
-    """Puts the fields and notes first, as bytes that every reader of pickles drops at once."""
+    """Prepends the fields and notes to a pickle, as bytes that any unpickler discards."""
     blocks = []
-    # The user's properties and mappings may raise, which must not cost the result.
+    # The user's properties and mappings may raise. Store the result anyway.
     with contextlib.suppress(Exception):
         fields = _Outline().of(value, 0)
         if type(fields) is dict:
@@ -131,7 +132,7 @@ def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:
 
 
 class _Notes:
-    """Lists what the outline does not say about single values; see ``FieldNote`` in TypeScript."""
+    """Lists the scalars that the outline cannot fully describe; see ``FieldNote`` in TypeScript."""
 
     def __init__(self) -> None:
         self._room = FIELDS_MAX
@@ -160,7 +161,7 @@ class _Notes:
 
 
 def _note(value: Any, is_outlined: bool) -> tuple[str, Any] | None:
-    """None for an array or collection, and for a value of which the outline says everything."""
+    """Returns a value's note, or None if it is a collection or the outline describes it fully."""
     try:
         cell = _converted(value)
         if cell is OTHER:
@@ -175,7 +176,7 @@ def _note(value: Any, is_outlined: bool) -> tuple[str, Any] | None:
 
 
 def _converted(value: Any) -> Any:
-    """A single value as None, a number or a text; ``OTHER`` if it has no such form."""
+    """Converts a scalar to None, a number or a string. Returns ``OTHER`` if that is impossible."""
     kind = type(value).__name__
     if kind in ("NAType", "NaTType", "MaskedConstant"):
         return None
@@ -194,7 +195,7 @@ def _converted(value: Any) -> Any:
 
 
 def _element(array: Any) -> Any:
-    """Converts an array without dimensions, of NumPy, PyTorch, xarray or a similar library."""
+    """Converts a 0-dimensional array from NumPy, PyTorch, xarray or a similar library."""
     kind = getattr(array.dtype, "kind", None)
     if kind in ("M", "m"):
         # item() would return a bare number of nanoseconds.
@@ -205,12 +206,12 @@ def _element(array: Any) -> Any:
     item = array.item()
     if not hasattr(item, "shape") and type(item) is not type(array):
         return _converted(item)
-    # Long doubles and quantities with a unit are their own item.
+    # For long doubles and quantities with a unit, item() returns the same type.
     return float(item) if isinstance(item, numbers.Real) else str(item)
 
 
 class _Outline:
-    """Makes nested dicts of single values."""
+    """Builds a result's outline: nested dicts of its scalar fields."""
 
     def __init__(self) -> None:
         self._room = FIELDS_MAX
@@ -226,7 +227,7 @@ class _Outline:
 
 
 def _entries_of(value: Any, is_whole: bool) -> dict[str, Any] | None:
-    """None for a value that is no record."""
+    """Returns a record's fields by name, or None if the value is not a record."""
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {one.name: getattr(value, one.name, None) for one in dataclasses.fields(value)}
     if isinstance(value, types.SimpleNamespace):
@@ -251,7 +252,7 @@ def _series_entries(value: Any) -> dict[str, Any] | None:
     pandas: Any = sys.modules.get("pandas")
     if pandas is None or not isinstance(value, pandas.Series) or len(value) > FIELDS_MAX:
         return None
-    # Positions and times are the axis of data, whose length differs from call to call.
+    # A Series indexed by position or time is data, whose length may differ between calls.
     axes = (pandas.RangeIndex, pandas.DatetimeIndex, pandas.TimedeltaIndex)
     if isinstance(value.index, axes):
         return None
@@ -264,7 +265,7 @@ def _label(label: Any) -> str:
 
 
 def _single(value: Any) -> Any:
-    """As a built-in type, which can be read without NumPy."""
+    """Converts a scalar to a built-in type that is readable without NumPy, or to ``OTHER``."""
     numpy: Any = sys.modules.get("numpy")
     if numpy and isinstance(value, (numpy.generic, numpy.ndarray)):
         is_plain = isinstance(value, numpy.generic) or type(value) is numpy.ndarray

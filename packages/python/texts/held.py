@@ -1,7 +1,7 @@
-"""Pickles a result, and keeps its large arrays until the worker has said where they belong.
+"""Pickles a result, and holds its large arrays until the worker says where to write them.
 
-The worker lays out the file of the result and publishes it. This process only fills in the ranges
-that it is given, so the arrays pass through no pipe. ``held-arrays.ts`` is the other side.
+The worker lays out and publishes the result file. This process only fills in the given byte ranges,
+so the arrays never pass through a pipe. ``held-arrays.ts`` is the other side.
 """
 
 from __future__ import annotations
@@ -15,14 +15,14 @@ import pickle
 import sys
 from typing import Any
 
-#: Memory from this size on stays out of the pickle.
+#: Buffers of at least this size are kept out of the pickle.
 OUT_OF_BAND_BYTES = 65_536
-#: Copied, summed and written at a time; it fits into the processor's cache.
+#: The bytes copied, checksummed and written at a time, chosen to fit the CPU cache.
 CHUNK_BYTES = 262_144
 
 
 class _Pickler(pickle.Pickler):
-    """Notes the arrays whose memory is exactly what a file stores."""
+    """Records the arrays whose memory can be written to a file unchanged."""
 
     def __init__(self, file: io.BytesIO, buffers: list[pickle.PickleBuffer]) -> None:
         def stays_inside(buffer: pickle.PickleBuffer) -> bool:
@@ -36,13 +36,13 @@ class _Pickler(pickle.Pickler):
         self.has_exception = False
 
     def reducer_override(self, value: Any) -> Any:
-        # The buffer does not tell: NumPy hands over a transposed view of an array in another order.
+        # Check the array, not its buffer: NumPy passes a transposed view if it is not in C order.
         if type(value) is getattr(sys.modules.get("numpy"), "ndarray", None):
             is_numbers = value.dtype.kind in "iufc" and value.dtype.str[0] in "<|"
             if is_numbers and value.flags.c_contiguous:
                 self.plain[id(value)] = value
         elif isinstance(value, BaseException):
-            # The worker makes a message of its arguments, for which it needs their elements.
+            # Hold nothing, because the worker needs array elements to format the error message.
             self.has_exception = True
         return NotImplemented
 
@@ -70,16 +70,16 @@ def pickled(
 
 
 class Holder:
-    """To be made before ``os.open`` is wrapped: a result is no file that the call wrote."""
+    """Serves held arrays. Create it before ``os.open`` is wrapped, so its writes go unrecorded."""
 
     def __init__(self, wire: Any) -> None:
         self._wire = wire
         self._open = os.open
-        #: Kept, because new memory for each chunk would cost page faults.
+        #: Reused, because allocating memory for each chunk would cause page faults.
         self._chunk = memoryview(bytearray(CHUNK_BYTES))
 
     def hand_over(self, held: list[memoryview]) -> None:
-        """Follows the worker's requests until it has no more use for the arrays."""
+        """Serves the worker's requests until it has fetched or released the arrays."""
         while held:
             pieces = self._wire.receive()
             request: dict[str, Any] = json.loads(pieces[0]) if pieces else {"op": "release"}
@@ -95,7 +95,7 @@ class Holder:
     def _write(self, request: dict[str, Any], held: list[memoryview]) -> dict[str, Any]:
         path, ranges = request["path"], request["ranges"]
         try:
-            # Never created here: a file of that name in another folder would be of no use.
+            # Never create the file: if it is missing, this process sees a different folder.
             fd = self._open(path.encode(), os.O_WRONLY)
         except OSError:
             return {}
@@ -115,7 +115,7 @@ class Holder:
 
 
 def _resize(fd: int, size: int) -> bool:
-    """False on a file system whose files can only be written from start to end."""
+    """Returns False if the file system supports only sequential writes."""
     try:
         os.ftruncate(fd, size)
     except OSError:
@@ -124,7 +124,7 @@ def _resize(fd: int, size: int) -> bool:
 
 
 def _write_at(fd: int, memory: memoryview, position: int, chunk: memoryview) -> int:
-    """Gives the CRC-32 of what was written."""
+    """Writes memory at a file position, and returns its CRC-32."""
     total = 0
     for start in range(0, len(memory), CHUNK_BYTES):
         # A copy, so that checksum and file agree even if a thread still changes the array.

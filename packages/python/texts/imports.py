@@ -1,8 +1,9 @@
 """Finds the user's modules that a function may import, without running any of them.
 
-Importing can take minutes, need a GPU or write files, so it is left to the workers. The search is
-the interpreter's own, and follows simple changes of ``sys.path``. What it misses, calls record.
-It also runs in the user's kernel, so it changes neither ``sys.path`` nor ``sys.modules``.
+Importing can take minutes, need a GPU or write files, so it is left to the workers. The search uses
+the interpreter's own finders and follows simple changes to ``sys.path``. Calls record any imports
+that it misses. It also runs in the user's kernel, so it must not change ``sys.path`` or
+``sys.modules``.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from typing import Any
 
 IMPORT_FUNCTIONS = ("import_module", "__import__")
 LIST_METHODS = ("insert", "append", "extend")
-#: All that an expression for a folder may use; none of it changes anything.
+#: The syntax and attributes allowed in a path expression. None has side effects.
 PATH_NODES = (
     *(ast.Constant, ast.Name, ast.Attribute, ast.Call, ast.BinOp, ast.Add, ast.Div, ast.Load),
     *(ast.Subscript, ast.JoinedStr, ast.FormattedValue, ast.List, ast.Tuple, ast.Store),
@@ -36,16 +37,16 @@ PATH_ATTRIBUTES = {
 }
 PATH_MODULES = {"os": os, "os.path": os.path, "pathlib": pathlib}
 
-#: By file: its last text and the nodes to follow, since a kernel searches before every map.
+#: Caches each file's text and relevant AST nodes, since a kernel searches before every map.
 _parsed: dict[str, tuple[str | bytes, list[ast.AST]]] = {}
 #: ``catch_warnings`` restores the wrong filters if two threads overlap in it.
 _parsing = threading.Lock()
 
 
 class Search:
-    """``stored`` is the finder that ``modules.prepare`` has made for the function.
+    """A search for the imports of one function.
 
-    ``path`` is the ``sys.path`` with which calls begin.
+    ``stored`` is the finder from ``modules.prepare``, and ``path`` the calls' initial ``sys.path``.
     """
 
     def __init__(self, stored: Any, places: Any, path: list[str], root: str | None = None) -> None:
@@ -56,14 +57,14 @@ class Search:
         self._places = places
         self._is_users_module = functools.cache(places.is_users_module)
         self._specs: dict[str, ModuleSpec | None] = {}
-        #: By file: whether it is a neighbour of the function. Those are reached only through its
-        #: own folder or package, the working folder and PYTHONPATH.
+        #: Maps each file to whether it is a "neighbour": reached only through the function's folder
+        #: or package, the working folder or PYTHONPATH.
         self.found: dict[str, bool] = {}
         variable = os.environ.get("PYTHONPATH", "").split(os.pathsep)
         self._usual = {os.path.abspath(one) for one in [*places.project, *variable, root or ""]}
 
     def specs(self, name: str) -> Iterator[ModuleSpec | None]:
-        """Of the packages of a module and of itself, up to one that is missing or installed."""
+        """Yields the specs along a dotted name, stopping at a missing or installed module."""
         parts = name.split(".")
         folders = None
         for count in range(1, len(parts) + 1):
@@ -86,7 +87,7 @@ class Search:
         return None
 
     def _find_in(self, name: str, folders: list[str]) -> ModuleSpec | None:
-        """Like ``PathFinder``, which needs the parent of a namespace package in ``sys.modules``."""
+        """Like ``PathFinder``, but without needing parent packages in ``sys.modules``."""
         namespace = ModuleSpec(name, None)
         namespace.submodule_search_locations = portions = list[str]()
         for folder in (one or os.getcwd() for one in folders if isinstance(one, str)):
@@ -105,7 +106,7 @@ class Search:
         return [one for one in self.found.items() if not self._stored.has(one[0])]
 
     def file_of(self, spec: ModuleSpec | None) -> str | None:
-        """None unless it is a source file of the user's."""
+        """Returns a spec's path if it is one of the user's source files, and otherwise None."""
         if spec is None or spec.origin is None:
             return None
         if self._stored.has(spec.origin):
@@ -114,7 +115,7 @@ class Search:
         return path if path.endswith(".py") and self._is_users_module(path) else None
 
     def follow(self, first: str) -> None:
-        """Enters a module and all that it imports in ``found``, depth first as Python does."""
+        """Adds a module and everything it imports to ``found``, depth first as Python does."""
         # Scripts often add the working folder in ways that cannot be followed here.
         self._path.append(os.getcwd())
         pending = [(iter([first]), True)]
@@ -153,23 +154,23 @@ class Search:
 
 
 def _startup_finders() -> list[Any]:
-    """The finders that a new process has too, such as those of editable installs."""
-    # A module moves to the end once it has run, so all that .pth files import precedes `site`.
+    """Returns the finders that a fresh process also has, such as those of editable installs."""
+    # sys.modules is in order of completion, so the imports of .pth files come before `site`.
     early = set(itertools.takewhile(lambda name: name != "site", list(sys.modules)))
-    # This one imports setuptools when it is asked, and never finds a file of the user's.
+    # This finder imports setuptools when queried, and never finds a user's file.
     early.discard("_distutils_hack")
     finders = [one for one in sys.meta_path if hasattr(one, "find_spec")]
     return [one for one in finders if getattr(one, "__module__", None) in early]
 
 
 def _folder_finder(folder: str) -> Any:
-    """A new finder: those that Python has cached may not know of the latest files."""
+    """Creates a fresh finder, since Python's cached finders may not know of recent files."""
     for hook in sys.path_hooks:
         with contextlib.suppress(ImportError):
             finder = hook(folder)
             if hasattr(finder, "find_spec"):
                 return finder
-            # The finder of a zip file in Python 3.9.
+            # Python 3.9's zip finder has no find_spec.
             return types.SimpleNamespace(find_spec=lambda one: PathFinder.find_spec(one, [folder]))
     return None
 
@@ -194,7 +195,7 @@ def _is_followed(node: ast.AST) -> bool:
 
 
 def _root_of(path: str, spec: ModuleSpec) -> str:
-    """The folder from which a file is imported under its name."""
+    """Returns the ``sys.path`` entry under which the file has this module name."""
     depth = spec.name.count(".") + (spec.submodule_search_locations is not None)
     return str(pathlib.PurePath(path).parents[min(depth, path.count("/") - 1)])
 
@@ -204,7 +205,7 @@ def _names_in(node: ast.AST, package: str | None) -> list[str]:
         return [alias.name for alias in node.names]
     if isinstance(node, ast.ImportFrom):
         base = importlib.util.resolve_name("." * node.level + (node.module or ""), package)
-        # What is imported from a package may be a module of it.
+        # Names imported from a package may be submodules.
         return [base, *(f"{base}.{alias.name}" for alias in node.names)]
     if isinstance(node, ast.Call) and _called(node) in IMPORT_FUNCTIONS:
         name = node.args[0] if node.args else None

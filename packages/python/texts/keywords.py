@@ -1,4 +1,4 @@
-"""Named inputs of a map as keyword arguments, wherever the function runs."""
+"""Decides whether a map's named inputs are passed as keyword arguments or as one dict."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
 #: Set by `acme map`: how many of the last arguments are named inputs or the row of a table.
 NAMED_ARGUMENTS = "<named arguments>"
-#: Set by `acme map` for a lone named input. In a program, f(x) gets the object { x } as it is.
+#: Set by `acme map` for a single named input. Without it, f(x) receives the object { x } whole.
 LONE_INPUT = "<named inputs>"
 #: How many decorators without functools.wraps are looked through.
 DECORATORS_MAX = 8
@@ -22,7 +22,7 @@ _VARIADIC = {inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD}
 
 
 def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]) -> Arguments:
-    """Makes keywords of a dict that is the last argument, unless the function takes that dict."""
+    """Expands a trailing dict into keyword arguments, unless the function expects the dict."""
     keywords = dict(keywords)
     is_lone = keywords.pop(LONE_INPUT, False)
     first_named = len(args) - keywords.pop(NAMED_ARGUMENTS, 0)
@@ -32,7 +32,7 @@ def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]
         layers = layers_of(function)
         signature = inspect.signature(layers[-1])
     except (TypeError, ValueError):
-        # Built-in functions may not tell.
+        # Built-in functions may have no signature.
         return args, keywords
     own = wrapper_options(layers) - signature.parameters.keys()
     args, options = _split_off(own, args, first_named)
@@ -55,7 +55,7 @@ def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]
 def whole_dicts(
     signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], first_named: int
 ) -> Iterator[tuple[str, Mapping[str, Any], list[str]]]:
-    """Each parameter that gets names as one dict, that dict, and the parameters left to default."""
+    """Yields (parameter, dict, parameters left at their default) for each dict passed whole."""
     if len(args) <= first_named:
         return
     parameters = signature.parameters.values()
@@ -68,7 +68,7 @@ def whole_dicts(
 
 
 def _ignored_text(ignored: str, receiver: str, named: Mapping[str, Any]) -> str:
-    # Only now: every process that makes calls loads this file.
+    # Imported lazily, because every worker process loads this file.
     import difflib
 
     near = difflib.get_close_matches(receiver, named.keys() - {ignored}, 1, 0.6)
@@ -81,7 +81,7 @@ def _ignored_text(ignored: str, receiver: str, named: Mapping[str, Any]) -> str:
 
 
 def _split_off(names: set[str], args: Sequence[Any], first_named: int) -> Arguments:
-    """The arguments without the named inputs and columns of these names, and those."""
+    """Extracts the inputs with these names. Returns the other arguments and the extracted ones."""
     if not names:
         return args, {}
     rest = list(args[:first_named])
@@ -98,7 +98,7 @@ def _split_off(names: set[str], args: Sequence[Any], first_named: int) -> Argume
 
 
 def wrapper_options(layers: list[Function]) -> set[str]:
-    """The keyword parameters that the wrappers among ``layers_of`` have for themselves."""
+    """Returns the keyword parameters of the wrappers themselves, given ``layers_of``."""
     return {
         one.name
         for wrapper in with_wrapped(layers)[:-1]
@@ -117,7 +117,7 @@ def with_wrapped(layers: list[Function]) -> list[Function]:
 
 
 def named_parameters(function: Function) -> list[inspect.Parameter]:
-    """Those of this very layer that can be given by name."""
+    """Returns the parameters that can be passed by name, without following ``__wrapped__``."""
     try:
         parameters = inspect.signature(function, follow_wrapped=False).parameters.values()
     except (TypeError, ValueError):
@@ -132,9 +132,9 @@ def _has_names(value: Any) -> bool:
 def _by_signature(
     signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], is_lone: bool
 ) -> Arguments:
-    """The rule for any dict, which may as well be meant as one value."""
+    """Decides from the signature whether to expand the trailing dict or pass it whole."""
     named = args[-1]
-    # The row of a table, followed by named inputs: f(subject, age, resamples) means both.
+    # Expand both a table row and the named inputs after it, as for f(subject, age, resamples).
     row = args[-2] if len(args) > 1 else None
     if type(row) is dict and row.keys().isdisjoint(named):
         receiver = list(signature.parameters)[len(args) - 2 :][:1]
@@ -164,12 +164,12 @@ def _takes_dict(
 
 
 def _is_misplaced(signature: inspect.Signature, args: Sequence[Any]) -> bool:
-    """Whether the last argument, which stands for names, has no parameter that needs it whole."""
+    """Whether the trailing dict of named inputs has no parameter that requires it whole."""
     parameters = list(signature.parameters.values())
     positional = [one for one in parameters if one.kind in _POSITIONAL]
     if len(args) <= len(positional):
         return positional[len(args) - 1].default is not inspect.Parameter.empty
-    # f(*args) can get the names in no other way than as a dict.
+    # f(*args) can receive the named inputs only as a dict.
     return not parameters or parameters[-1].kind is not inspect.Parameter.VAR_POSITIONAL
 
 
@@ -215,6 +215,6 @@ def _functions_in(wrapper: Function) -> Iterator[Function]:
 
 
 def _defined_as(function: Function) -> Any:
-    """What the name under which a function was defined stands for now."""
+    """Returns the current value of the global name under which a function was defined."""
     function = inspect.unwrap(function)
     return getattr(function, "__globals__", {}).get(getattr(function, "__name__", ""))

@@ -37,11 +37,14 @@ class StoredModules:
         return path in self.texts
 
     def install(self, places: Any, note: Callable[[str, str, str | None], None]) -> None:
-        """``note`` gets each module of the user's that runs, with its hash if it was not stored."""
+        """Installs the import hooks.
+
+        ``note`` is called for each user module that is loaded, with its hash if it was not stored.
+        """
         kind: Any = importlib.machinery.SourceFileLoader
         cached_code, source_of_file = kind.get_code, kind.get_source
 
-        # The class itself is changed, because `spec_from_file_location` asks no finder.
+        # Patch the loader class, because `spec_from_file_location` bypasses finders.
         def get_code(loading: Any, name: str) -> Any:
             path = os.fspath(loading.path)
             stored = self._stored_path(path)
@@ -51,7 +54,7 @@ class StoredModules:
             path = places.absolute(path)
             if not places.is_users_module(path):
                 return cached_code(loading, name)
-            # Bytecode is taken for valid after an edit within one second that keeps the size.
+            # Skip cached bytecode, which misses a same-size edit within the same second.
             data = loading.get_data(loading.path)
             note("module", path, hashlib.sha256(data).hexdigest())
             return loading.source_to_code(data, loading.path)
@@ -75,7 +78,7 @@ class StoredModules:
         if name in self.paths:
             return self._spec(name, self.paths[name])
         last = name.rpartition(".")[2]
-        # All other imports are spared a second search.
+        # Avoid searching twice for modules that cannot be among the stored ones.
         if last not in self._last_names:
             return None
         others = (one for one in sys.meta_path if one is not self and hasattr(one, "find_spec"))
@@ -103,7 +106,7 @@ class StoredModules:
 
 
 def _compiled(text: str, path: str) -> types.CodeType:
-    # Without a modification time, tracebacks never replace these lines by those of the file.
+    # An mtime of None keeps linecache from reloading these lines from the file.
     linecache.cache[path] = (len(text), None, text.splitlines(True), path)
     return compile(text, path, "exec", dont_inherit=True)
 
@@ -114,7 +117,7 @@ def _last_name(path: str) -> str:
 
 
 def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
-    """Sets ``sys.path`` and ``sys.argv`` for the function; gives its module's name and finder."""
+    """Sets ``sys.path`` and ``sys.argv``. Returns the function's module name and its finder."""
     texts: dict[str, str] = dict(facts.get("texts", {}))
     if "module" in facts:
         sys.path.insert(0, os.getcwd())
@@ -128,7 +131,7 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
     stem = os.path.splitext(facts["filename"])[0].strip("<>")
     package = facts.get("package")
     if package is None or not package["isMember"]:
-        # As `python file.py`. Absolute imports from the file's own package work as well.
+        # Behave like `python file.py`, but also allow absolute imports from the file's package.
         if "pickled" not in facts:
             sys.path.insert(0, folder)
         if package is not None:
@@ -136,8 +139,8 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
         name = _free_name(stem)
         return name, StoredModules(texts, {**_loaded_by_path(facts), name: path})
 
-    # As `python -m package.module`. The file's folder comes last, since its modules may have the
-    # names of others.
+    # Behave like `python -m package.module`. The file's folder goes last, so that its modules do
+    # not shadow others.
     sys.path.insert(0, package["root"])
     sys.path.append(folder)
     name, place, paths = "", package["root"], {}
@@ -157,7 +160,7 @@ def project_of(facts: dict[str, Any]) -> list[str]:
 
 
 def _users_folders(facts: dict[str, Any]) -> list[str]:
-    """Those on ``sys.path`` of the process that has pickled the function."""
+    """Returns the user's folders on ``sys.path`` of the process that pickled the function."""
     return [os.path.abspath(one) for one in facts.get("pickled", {}).get("path", ())]
 
 
@@ -168,7 +171,7 @@ def _loaded_by_path(facts: dict[str, Any]) -> dict[str, str]:
 
 
 def _free_name(wanted: str) -> str:
-    """As close to the file's name as possible, because pickles of its classes contain it."""
+    """Returns an unused module name close to the file's, since pickled classes record it."""
     name = wanted.replace(".", "_")
     while name in sys.modules or name in getattr(sys, "stdlib_module_names", ()):
         name += "_"

@@ -1,4 +1,4 @@
-"""Calls a function that ``acme_js`` has pickled, in surroundings like those of its kernel."""
+"""Calls a function pickled by ``acme_js``, in an environment like that of its kernel."""
 
 from __future__ import annotations
 
@@ -16,18 +16,18 @@ from .openers import after_import
 
 
 class Function:
-    """Each call gets the function and its arguments anew, so none sees what another has changed."""
+    """Unpickles the function and arguments for each call, so calls cannot affect each other."""
 
     def __init__(self, facts: dict[str, Any]) -> None:
         self._facts = facts["pickled"]
         self._name = facts["name"]
-        #: What the kernel calls its cells, such as ``Cell In[3]``, by their file names.
+        #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
         self._kernel_names: list[str] = []
 
     def find(self) -> None:
-        """Imports what the function needs, which is not to count as the first call's doing."""
+        """Loads the function's imports now, so that they are not attributed to the first call."""
         version = self._facts["parts"]["the Python version"]
         if version != "{}.{}".format(*sys.version_info):
             raise RuntimeError(
@@ -44,8 +44,8 @@ class Function:
             after_import(name, self._offer_submodules)
         self._archive.initialize()
         self._archive.load({})
-        # The user's modules may change settings when they are imported, but the kernel has had the
-        # last word. An initializer comes later still.
+        # Reapply the kernel's settings, since importing user modules may have changed them. Skip
+        # this if there is an initializer, whose changes take precedence.
         if "the initializer" not in self._facts["parts"]:
             for name in sys.modules.keys() & kernel.get("settings", ()):
                 self._apply_settings(sys.modules[name])
@@ -82,7 +82,7 @@ class Function:
         settings.LIBRARIES[module.__name__].apply(module, values)
 
     def _offer_submodules(self, package: Any) -> None:
-        """Importing them all at once would make every edit of one outdate the results."""
+        """Imports submodules lazily, so that editing an unused one does not outdate results."""
         find = functools.partial(_submodule, package.__name__, self._facts["modules"])
         vars(package).setdefault("__getattr__", find)
 

@@ -1,7 +1,7 @@
-"""Records which files and modules a function's process uses, and those of its process pools.
+"""Records which files and modules a function's process and its process pools use.
 
-Each report is an ``ObservedFiles`` of ``call-process.ts``, and has what is new since the one
-before. What that means for a result is decided by the plans of the run.
+Each report is a ``ProcessFiles`` (see ``call-process.ts``) with the activity since the previous
+report. The run's plan later uses these to decide whether a result is still valid.
 """
 
 from __future__ import annotations
@@ -21,21 +21,21 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-#: Size, time of modification, inode, time of change and device; the times in nanoseconds.
+#: A file's size, mtime, inode, ctime and device. The times are in nanoseconds.
 Stamp = tuple[int, int, int, int, int]
 #: What happened, to which path, and its stamp, hash or former path.
 Event = tuple[str, str, Any]
 
-#: So many files that were opened for reading and writing are looked at again after each call.
+#: How many files opened for both reading and writing are rechecked after each call.
 UPDATED_FILES_MAX = 32
-#: A file that could not be opened because there was none; see `wasAbsent` in `file-versions.ts`.
+#: The stamp of a file that did not exist; see `wasAbsent` in `file-versions.ts`.
 ABSENT: Stamp = (-1, 0, 0, 0, 0)
 #: Arguments of statx(2): the working directory, "ask the server", and the fields of `stat`.
 AT_FDCWD, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS = -100, 0x2000, 0x7FF
 
 
 class Observer:
-    """Turns what a process does into events. ``journal`` is a file that all descendants share."""
+    """Records file activity as events. Child processes write theirs to the file ``journal``."""
 
     def __init__(self, places: Any, journal: int) -> None:
         self.places = places
@@ -61,7 +61,7 @@ class Observer:
         args: Sequence[Any],
         keywords: Mapping[str, Any],
     ) -> Any:
-        """Calls a function of ``openers.py``."""
+        """Calls a function wrapped by ``openers.py``, and records its file access."""
         given, access = rule(args, keywords)
         path = self._absolute(given)
         if not path or not self.places.is_users_data(path):
@@ -70,7 +70,7 @@ class Observer:
             return function(*args, **keywords)
         stamp = None
         if access in ("read", "update"):
-            # Taken first: if the file is replaced in between, the result counts as outdated.
+            # Stat before opening, so that a file replaced in between outdates the result.
             self._refresh(path)
             stamp = _stamp(path)
         try:
@@ -80,7 +80,7 @@ class Observer:
                 self.note("read", path, ABSENT)
             raise
         except Exception:
-            # A function may well return a result for a file that it found damaged.
+            # Record the read anyway: the function may catch the error and return a result.
             if stamp is not None:
                 self.note("read", path, stamp)
             raise
@@ -98,7 +98,7 @@ class Observer:
         return opened
 
     def _absolute(self, given: Any) -> str:
-        """Empty for a descriptor, a file object or a URL."""
+        """Returns the absolute path, or "" for a descriptor, file object or URL."""
         try:
             path = os.fsdecode(given)
             return "" if "://" in path or not path else str(self.places.absolute(path))
@@ -116,13 +116,14 @@ class Observer:
         if not self.is_child:
             self.events.append(event)
             return
-        # At once, because pools kill their processes. One may have closed the descriptor.
+        # Write immediately, because pools kill their processes. Check the inode in case the child
+        # has closed the descriptor.
         with contextlib.suppress(OSError):
             if os.fstat(self.journal).st_ino == self._journal_inode:
                 os.write(self.journal, json.dumps(event).encode() + b"\n")
 
     def take(self) -> list[Event]:
-        """Those of this process and its descendants since the last time."""
+        """Returns and clears the events of this process and its descendants."""
         events, self.events, self._seen = self.events, [], set()
         size = os.lseek(self.journal, 0, os.SEEK_END)
         if size > 0:
@@ -134,10 +135,9 @@ class Observer:
 
 
 class Caches:
-    """Follows the functions with ``functools.lru_cache`` or ``cache`` that have opened files.
+    """Tracks the functions with ``functools.lru_cache`` or ``cache`` that have opened files.
 
-    A later call gets the content of such a file without opening it, and only the count of hits
-    shows that.
+    A later call can use such a file's content without opening it. Only the hit count reveals this.
     """
 
     _KIND = type(functools.lru_cache(len))
@@ -145,11 +145,11 @@ class Caches:
     def __init__(self) -> None:
         self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count()
-        #: By the file and line of the function that they wrap.
+        #: The caches, by the file and line of the function that they wrap.
         self._by_place: dict[tuple[str, int], weakref.WeakSet[Any]] = {}
 
     def install(self) -> None:
-        """Learns of each new cache, also of a method or a closure, without changing it."""
+        """Hooks ``update_wrapper`` to find every new cache, even on methods and closures."""
         original = functools.update_wrapper
 
         @functools.wraps(original)
@@ -187,14 +187,14 @@ class Caches:
 
 
 class Reports:
-    """Adds up the events of the import and of each call."""
+    """Builds a report from the events of the import and of each call."""
 
     def __init__(self, observer: Observer, stored: Any) -> None:
         self._observer = observer
         self._stored = stored
         self._imports = Imports(observer.places)
         self._modules: dict[str, str | None] = {}
-        #: Still open, perhaps, so that a later call may write them.
+        #: Files opened for update. They may still be open, so a later call may write to them.
         self._updated: dict[str, Stamp] = {}
         self._counters = -1
         with contextlib.suppress(OSError):
@@ -207,19 +207,20 @@ class Reports:
         self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
 
     def take(self, has_result: bool) -> dict[str, Any]:
-        """Empty lists are left out."""
+        """Returns the report of the activity since the last one, omitting empty lists."""
         events = self._observer.take()
         compiled = self._imports.scan()
         report: dict[str, Any] = {}
         if events or compiled or self._updated:
-            # A compiled module has no text to store, so it is watched as data is.
+            # A compiled module has no source to store, so treat it as a data file.
             events += [("read", path, _stamp(path)) for path in compiled]
             report = {name: value for name, value in self._files(events).items() if value}
         caches = self._observer.caches.take()
         if caches:
             report["caches"] = caches
         if has_result:
-            # Only results are compared, and a failed attempt may have had the wrong interpreter.
+            # Report the environment only with a result, since a failed attempt may have used the
+            # wrong interpreter.
             report.update(self._imports.take_environment())
         elif "writes" not in report and all(kind in ("read", "module") for kind, _, _ in events):
             report.update(self._bytes_written())
@@ -269,7 +270,7 @@ class Reports:
             return b""
 
     def _bytes_written(self) -> dict[str, int]:
-        """By any library, and also as printed output. Only Linux counts them."""
+        """Counts all bytes that the process wrote, including printed output. Needs Linux."""
         if resource.getrusage(resource.RUSAGE_CHILDREN) != self._children_before or _has_children():
             return {}
         try:
@@ -283,7 +284,7 @@ class Reports:
 
 
 class Imports:
-    """Looks at what is new in ``sys.modules``."""
+    """Tracks new entries in ``sys.modules`` and the versions of their packages."""
 
     def __init__(self, places: Any) -> None:
         self._places = places
@@ -294,14 +295,14 @@ class Imports:
         self._versions_by_folder: dict[str, dict[str, str]] = {}
 
     def scan(self) -> list[str]:
-        """Gives the files of the user's new modules that have no source."""
+        """Returns the files of newly imported user modules that have no source."""
         if len(sys.modules) == self._count:
             return []
         modules = sys.modules.copy()
         self._count = len(modules)
         compiled = []
         for name in modules.keys() - self._names:
-            # Any other way of asking would load a lazy module.
+            # Read __dict__ directly, since normal attribute access would load a lazy module.
             members = _members(modules[name])
             path = members.get("__file__")
             if not isinstance(path, str):
@@ -320,7 +321,7 @@ class Imports:
             self._packages[name] = version
 
     def _versions_in(self, stem: str) -> dict[str, str]:
-        """From the names of folders: importlib.metadata would take longer than many a call."""
+        """Reads versions from folder names, as importlib.metadata is slower than many calls."""
         if stem not in self._versions_by_folder:
             names = []
             with contextlib.suppress(OSError):
@@ -356,10 +357,10 @@ def _has_children() -> bool:
 
 
 def _attribute_refresher() -> Callable[[str], object]:
-    """Gives a function that makes NFS and FUSE fetch a file's attributes from the server.
+    """Returns a function that makes NFS and FUSE fetch a file's attributes from the server.
 
-    Opening the file would do that too, but closing it would release the locks that this process
-    holds on it, such as SQLite's.
+    Opening the file would do that too, but closing it would release this process's locks on it,
+    such as SQLite's.
     """
     try:
         import ctypes
@@ -373,7 +374,7 @@ def _attribute_refresher() -> Callable[[str], object]:
 
 
 def _stamp(path: str) -> Stamp | None:
-    """None unless it is a regular file."""
+    """Returns the stamp of a regular file, or None for anything else."""
     try:
         found = os.stat(path)
     except (OSError, ValueError):
@@ -390,6 +391,6 @@ def _node_stats(stamp: Stamp) -> dict[str, float]:
 
 
 def _ms(nanoseconds: int) -> float:
-    """Rounded exactly as Node rounds it."""
+    """Converts to milliseconds, rounding exactly as Node does."""
     seconds, rest = divmod(nanoseconds, 1_000_000_000)
     return seconds * 1000 + rest / 1e6

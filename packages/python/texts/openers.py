@@ -19,7 +19,7 @@ from importlib.machinery import ModuleSpec, SourceFileLoader
 from typing import Any
 
 Function = Callable[..., Any]
-#: Gives the path and the access of a call: read, write, update (perhaps both), rename or alter.
+#: Maps arguments to a path and an access: read, write, update (possibly both), rename or alter.
 Rule = Callable[[Sequence[Any], Mapping[str, Any]], "tuple[Any, str]"]
 
 
@@ -32,7 +32,7 @@ def _always(access: str, name: str, at: int = 0) -> Rule:
 
 
 def _by_mode(name: str, append: str = "write") -> Rule:
-    """For HDF5 and netCDF, mode ``a`` also serves to read an existing file."""
+    """Returns a rule based on ``mode``. With HDF5 and netCDF, mode ``a`` may also read."""
 
     def rule(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
         mode = str(_argument(args, keywords, 1, "mode") or "r")
@@ -70,7 +70,7 @@ def _database(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, st
 
 ALTERING = ("remove", "unlink", "rmdir", "truncate", "link", "symlink")
 
-#: By module: the rules for its functions and classes.
+#: The rules for the functions and classes of each module.
 RULES: dict[str, dict[str, Rule]] = {
     "io": {"open": _by_mode("file"), "FileIO": _by_mode("file")},
     "os": {
@@ -79,7 +79,7 @@ RULES: dict[str, dict[str, Rule]] = {
         "replace": _renamed,
         **{name: lambda _args, _keywords: (None, "alter") for name in ALTERING},
     },
-    # It keeps `open` in a dict, and joblib's processes have imported it before this file.
+    # This module caches `open` in a dict, and joblib's processes import it before this file.
     "numpy.lib._datasource": {"open": _by_mode("path")},
     "h5py": {"File": _by_mode("name", append="update")},
     "tables": {"File": _by_mode("filename", append="update")},
@@ -101,9 +101,9 @@ RULES: dict[str, dict[str, Rule]] = {
 
 
 def install(observer: Any) -> None:
-    """``observer.opening`` makes each call of a wrapped function."""
+    """Wraps the functions in ``RULES``, so that their calls go through ``observer.opening``."""
     replaced = {**_wrap(io, observer), **_wrap(os, observer)}
-    # `builtins.open` is the same function, and modules such as bz2 keep one of their own.
+    # Replace aliases too, such as `builtins.open` and the reference that bz2 keeps.
     accessor = getattr(sys.modules.get("pathlib"), "_NormalAccessor", None)
     for holder in filter(None, [*sys.modules.values(), accessor]):
         for name, value in list(getattr(holder, "__dict__", {}).items()):
@@ -150,7 +150,7 @@ class _NotifyingLoader(SourceFileLoader):
 
 
 def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
-    """Gives the wrappers by the identity of what they replace."""
+    """Wraps a module's functions. Returns the wrappers by the ``id`` of the originals."""
     replaced = {}
     for name, rule in RULES[module.__name__].items():
         original = getattr(module, name)
@@ -166,7 +166,7 @@ def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
 
 
 class Opener:
-    """Not a function, which would become a method where a class keeps ``open`` as an attribute."""
+    """A callable wrapper. A plain function would bind as a method if stored on a class."""
 
     __wrapped__: Function
 
@@ -178,7 +178,7 @@ class Opener:
         return self._opening(self.__wrapped__, args, keywords)
 
     def __eq__(self, other: object) -> bool:
-        """shutil looks for these functions in ``os.supports_dir_fd``."""
+        """Equals the original, because shutil looks functions up in ``os.supports_dir_fd``."""
         return other is self or other is self.__wrapped__
 
     def __hash__(self) -> int:
@@ -202,7 +202,7 @@ def _wrap_constructor(kind: Any, opening: Function) -> None:
 
 
 class _StandsIn(abc.ABCMeta):
-    """Objects that compiled code makes of the original class still count as instances."""
+    """Makes instances of the original class, as compiled code creates, pass ``isinstance``."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         return cls.__subclasscheck__(type(instance))
@@ -212,7 +212,7 @@ class _StandsIn(abc.ABCMeta):
 
 
 def _subclass(original: type, opening: Function, module: str) -> type:
-    """The constructor of a compiled class cannot be replaced."""
+    """Wraps a compiled class by subclassing it, since its constructor cannot be replaced."""
     members = {"__module__": module, "__doc__": original.__doc__, "__slots__": ()}
     kind = _StandsIn(original.__name__, (original,), {**members, "_original": original})
     _wrap_constructor(kind, opening)

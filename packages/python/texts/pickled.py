@@ -1,6 +1,7 @@
 """Stores the results of a function that ``acme_js`` has pickled, with their exact types.
 
-``docs/reference/serve.md`` describes the recipes.
+A "recipe" is a small pickle that rebuilds a result from its HDF5 datasets; see
+``docs/reference/serve.md``.
 """
 
 from __future__ import annotations
@@ -14,16 +15,17 @@ import numbers
 from collections.abc import Callable
 from typing import Any
 
-#: A recipe is kept in the journal and in an attribute. With a longer one the result is a pickle.
+#: The maximum size of a recipe, which goes in the journal and an attribute. Results that need a
+#: longer one are pickled.
 RECIPE_BYTES = 16_384
-#: Of a tuple of single values, as ``FIELDS_MAX`` in ``fields.py``.
+#: The maximum columns for a tuple of scalars; equal to ``FIELDS_MAX`` in ``fields.py``.
 COLUMNS_MAX = 1500
-#: A float holds every integer up to this.
+#: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
 
 
 class Results:
-    """``rank`` is the number of dimensions of one result, if results are stacked."""
+    """Converts results for storage. ``rank`` is a result's number of dimensions, if stacked."""
 
     def __init__(self, rules: Any, dumps: Callable[[Any], bytes], rank: int | None) -> None:
         self._dumps = dumps
@@ -31,7 +33,7 @@ class Results:
         self._rank = rank
 
     def stored(self, value: Any, form: str) -> tuple[str, Any]:
-        """As ``stored`` of ``results.py``, by ACME's own rule for what becomes a dataset."""
+        """Like ``results.stored``, but with the original ACME's rule for what is a dataset."""
         if form == "nothing":
             return "value", None
         if form in ("datasets", "stacked"):
@@ -59,7 +61,7 @@ class Results:
         if len(recipe) > RECIPE_BYTES:
             if self._rank is None:
                 raise self._rules.Unstorable
-            # The stacked array matters more than the type of what it was made from.
+            # Keep the result stackable, at the cost of its exact type.
             recipe = _recipe(*self._as_stored(datasets, references, members))
         types["recipe"] = binascii.b2a_base64(recipe, newline=False).decode()
         if self._rank is not None:
@@ -72,7 +74,8 @@ class Results:
             return any(all(isinstance(one, kind) for one in members) for kind in kinds)
         import numpy
 
-        # Of a list, ACME stacks the first entry; that may be of no use, where the whole fits.
+        # ACME stacks a list's first entry. Stack the whole list instead if that has the right
+        # rank.
         is_list = isinstance(value, (list, tuple))
         return is_list and (not members or numpy.ndim(members[0]) == self._rank - 1)
 
@@ -81,7 +84,7 @@ class Results:
 
         datasets, references = [], {}
         for at, member in enumerate(members):
-            # As h5py does, with a data frame for example. Unless it is stacked, it stays a pickle.
+            # Convert a stacked array-like, such as a data frame, as h5py does. Others are pickled.
             is_stacked = at == 0 and self._rank is not None
             is_like = hasattr(member, "__array__") and not isinstance(member, numpy.ndarray)
             try:
@@ -123,7 +126,7 @@ class Results:
             return dataset
         try:
             texts = numpy.asarray(dataset, dtype=object)
-            # HDF5 ends a text at a NUL, and has no form for half a surrogate pair.
+            # HDF5 strings cannot contain NUL or lone surrogates.
             if texts.size > 0 and b"\0" not in "".join(texts.flat).encode():
                 return texts.astype(str)
         except (TypeError, ValueError):
@@ -132,7 +135,7 @@ class Results:
 
 
 def _fitted(dataset: Any, rank: int) -> Any:
-    """Without leading axes of length 1, as NumPy assigns it. A flat array gets its shape later."""
+    """Drops leading axes of length 1, as NumPy assignment does. Flat arrays are shaped later."""
     extra = dataset.ndim - rank
     if extra < 0 or math.prod(dataset.shape[:extra]) != 1:
         return dataset
@@ -140,11 +143,11 @@ def _fitted(dataset: Any, rank: int) -> Any:
 
 
 class _Inexact(Exception):
-    """A dataset does not have all that there is to a value."""
+    """The value cannot be rebuilt exactly from its dataset."""
 
 
 def _reference(at: int, value: Any, dataset: Any) -> list[Any] | None:
-    """What stands for a value in a recipe; None if that has to hold the value itself."""
+    """Returns a recipe's reference to a dataset, or None if the recipe must embed the value."""
     try:
         return [at, dataset.shape, _description(value, dataset.dtype.kind in "fc")]
     except _Inexact:
@@ -171,7 +174,7 @@ def _description(value: Any, as_float: bool) -> Any:
 
 
 def _recipe(value: Any, references: dict[int, Any]) -> bytes:
-    """A pickle of the value that refers to the datasets in place of what they hold."""
+    """Pickles the value, with references in place of the parts that are stored as datasets."""
     import cloudpickle
 
     file = io.BytesIO()

@@ -33,7 +33,7 @@ from . import definitions
 
 
 class Call:
-    """Stands in a pickle for the result of a call, which is made when the pickle is read."""
+    """Pickles as a call, so that it unpickles as that call's result."""
 
     def __init__(self, function: Any, *args: Any) -> None:
         self._reduced = function, args
@@ -42,11 +42,11 @@ class Call:
         return self._reduced
 
     def __call__(self, *_: Any) -> None:
-        """Pickle insists that what stands for a function is callable."""
+        """Exists because pickle requires the function in a reduce tuple to be callable."""
 
 
 class _Later:
-    """Stands for a list that is made only when the pickler gets to it."""
+    """Pickles as a list that is built only when the pickler reaches it."""
 
     def __init__(self, make: Callable[[], list[Any]]) -> None:
         self._make = make
@@ -57,8 +57,8 @@ class _Later:
 
 @functools.cache
 def _rebuild_module() -> Call:
-    """Source rather than bytecode, so that another version of Python can read a result."""
-    # Not `open`, which workers observe.
+    """Embeds ``rebuild.py`` as source, so that other Python versions can read the pickle."""
+    # Avoid `open`, which workers record as a file read.
     text = __loader__.get_data(os.path.join(os.path.dirname(__file__), "rebuild.py"))  # type: ignore[name-defined]
     name = f"_acme_rebuild_{hashlib.sha256(text).hexdigest()[:12]}"
     once = "known.get(name) or exec(text, vars(new)) or known.setdefault(name, new)"
@@ -68,12 +68,12 @@ def _rebuild_module() -> Call:
 
 @functools.cache
 def helper(name: str) -> Call:
-    """Stands for a function of ``rebuild.py``."""
+    """Returns a placeholder that unpickles as a function of ``rebuild.py``."""
     return Call(getattr, _rebuild_module(), name)
 
 
 def with_steps(function: Any, args: tuple[Any, ...], steps: list[Any]) -> Any:
-    """A reduction whose steps are read once the object exists, so that they may refer to it."""
+    """Returns a reduce tuple whose steps run after the object exists, and so can refer to it."""
     return function, args, steps, None, None, operator.is_
 
 
@@ -82,25 +82,25 @@ class Pickler(cloudpickle.Pickler):
 
     def __init__(self, file: Any, buffer_callback: Any = None) -> None:
         super().__init__(file, protocol=5, buffer_callback=buffer_callback)
-        #: What stands for each scope and cell, by its id.
+        #: The placeholder for each scope and cell, by its id.
         self.stand_ins: dict[int, Call] = {}
-        #: The variables that are in the pickle, by the id of their holder's stand-in and by name.
+        #: The variables already pickled, as (id of the holder's placeholder, name).
         self.sent: set[tuple[int, str]] = set()
         self._open_classes = 0
         self._waiting: list[Call] = []
 
     def module_of(self, function: Any) -> Call:
-        """Stands for the module whose variables are the function's globals."""
+        """Returns the placeholder for the module that holds the function's globals."""
         return self._module_with(function.__globals__)
 
     def is_unsent(self, holder: Call, name: str) -> bool:
-        """True only the first time that it is asked for a variable."""
+        """Marks a variable as pickled, and returns whether it was new."""
         is_new = (id(holder), name) not in self.sent
         self.sent.add((id(holder), name))
         return is_new
 
     def tracking_id(self, kind: type) -> str | None:
-        """A reader who already has a class with this id uses that class."""
+        """Returns the id by which an unpickler reuses a class that it already has."""
         return cloudpickle._get_or_create_tracker_id(kind)
 
     def last_steps(self, definition: Any) -> list[Call]:
@@ -142,7 +142,7 @@ class Pickler(cloudpickle.Pickler):
         steps: list[Call] = []
         for name, value in variables.items():
             if self.is_unsent(module, name):
-                # Data may hold instances of an open class, which could not be hashed yet.
+                # Defer data while a class is incomplete, since its instances may not hash yet.
                 is_data = type(value) not in definitions.PLAIN and not issubclass(
                     type(value), definitions.DEFINITIONS
                 )
@@ -227,7 +227,7 @@ class Pickler(cloudpickle.Pickler):
 
 
 def _reduce_instance(value: Any) -> Any:
-    """Copies an instance without running code of its class that pickle would call wrongly."""
+    """Reduces an instance, avoiding class methods that pickle would call incorrectly."""
     kind: Any = type(value)
     if issubclass(kind, property) and hasattr(value, "__dict__"):
         accessors = Call(property.__init__, value, value.fget, value.fset, value.fdel)
@@ -253,11 +253,14 @@ def _reduce_instance(value: Any) -> Any:
 
 
 def _new_works(kind: Any, args: tuple[Any, ...]) -> bool:
-    """Whether pickle may call ``__new__``. Without arguments, SciPy's Normal is a standard one."""
+    """Whether pickle can safely call ``__new__``.
+
+    For example, SciPy's ``Normal.__new__`` returns a different class if it has no arguments.
+    """
     if isinstance(getattr(kind, "__getnewargs__", None), types.FunctionType):
         return True
     try:
-        # An imported singleton relies on it.
+        # Keep `__new__` for imported classes, since singletons rely on it.
         return definitions.is_imported(kind) and type(kind.__new__(*args)) is kind
     except Exception:
         return False

@@ -1,7 +1,6 @@
-"""Says by its path whether a file is the user's code or data, or belongs to somebody else.
+"""Decides from a file's path whether it is the user's code or data.
 
-The others are the interpreter, installed packages, the system, temporary folders and the caches of
-tools. What a call does with a file is not known here.
+Files of the interpreter, installed packages, the system, temporary folders and tool caches are not.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ import re
 import sys
 from collections.abc import Iterable
 
-#: Verdicts on so many folders are remembered.
+#: How many folders have their classification cached.
 FOLDERS_MAX = 10_000
 
 SYSTEM_FOLDERS = (
@@ -33,16 +32,16 @@ TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/private/tmp", "/dev/shm")
 TEMPORARY_VARIABLES = ("TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER")
 
 PACKAGE_FOLDER = re.compile(r"/(?:site|dist)-packages/")
-#: With the folders in which Hugging Face keeps a model, wherever its cache is.
+#: Matches cache folders, including Hugging Face's model folders in any location.
 CACHE_FOLDER = re.compile(r"/(?:__pycache__|\.cache|\.acme|(?:models|datasets)--[^/]+)/")
 #: The files of joblib.Memory and of Numba, whose folders the user chooses.
 CACHE_FILE = re.compile(r"/func_code\.py$|/[0-9a-f]{32}/(?:output\.pkl|metadata\.json)|\.nb[ic]$")
-#: How Python's own temporary folders begin.
+#: The name prefixes of temporary folders that Python and its libraries create.
 TEMPORARY_NAMES = ("tmp", "pymp-", "joblib_", "torchinductor_")
 
 
 class Places:
-    """``project`` has the working folder and that of the function. All paths are absolute."""
+    """Classifies absolute paths. ``project`` lists the working and the function's folders."""
 
     def __init__(self, project: list[str]) -> None:
         self.project = project
@@ -54,7 +53,7 @@ class Places:
 
     @staticmethod
     def absolute(path: str) -> str:
-        """Links stay, so that one which is given another target counts as a changed file."""
+        """Makes a path absolute. Keeps symlinks, so that retargeting one counts as a change."""
         plain = os.path.abspath(path)
         if ".." not in path:
             return plain
@@ -62,14 +61,14 @@ class Places:
         return plain if os.path.realpath(plain) == real else real
 
     def is_users_module(self, path: str) -> bool:
-        """An editable install is, even if a link among the packages leads to it."""
+        """Whether a module is the user's. Editable installs count, even through a symlink."""
         return not self._is_library(path[: path.rfind("/") + 1]) and not self._is_generated(path)
 
     def is_users_data(self, path: str) -> bool:
         return not self._is_foreign(path[: path.rfind("/") + 1]) and not CACHE_FILE.search(path)
 
     def _is_generated(self, path: str) -> bool:
-        """Compilers of models write modules into their caches and into temporary folders."""
+        """Whether a module is in a cache or temporary folder, where model compilers write."""
         folder = path[: path.rfind("/") + 1]
         made = tuple(root + name for root in _temporary_roots() for name in TEMPORARY_NAMES)
         return self._is_cache(folder) or (folder.startswith(made) and self._is_foreign(folder))
@@ -97,14 +96,14 @@ class Places:
         return any(not self._is_beside_project(folder, root) for root in around)
 
     def _is_temporary(self, folder: str, root: str) -> bool:
-        """Whoever keeps a project in /tmp may keep its data in another folder there."""
+        """Whether a folder is temporary. A project in /tmp may keep its data nearby in /tmp."""
         if self._is_beside_project(folder, root):
             return False
         holds_project = any(one.startswith(root) for one in self._project)
         return not holds_project or folder == root or folder.startswith(TEMPORARY_NAMES, len(root))
 
     def _is_beside_project(self, folder: str, root: str) -> bool:
-        """Whether both are in the same entry of ``root``, as /usr/src/app and /usr/src/data are."""
+        """Whether the folder and the project share a subfolder of ``root``, such as /usr/src."""
         entry = root + folder[len(root) :].partition("/")[0] + "/"
         return any(one == root or one.startswith(entry) for one in self._project)
 
@@ -122,5 +121,5 @@ def _prefixes(folders: Iterable[str]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(form + "/" for form in forms if form != "/"))
 
 
-#: The same few folders are asked for again and again.
+#: Cached, because the same few folders are resolved repeatedly.
 _real_path = functools.lru_cache(FOLDERS_MAX)(os.path.realpath)

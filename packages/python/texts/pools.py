@@ -1,8 +1,8 @@
-"""Gives the processes that a function starts its stored modules, observer and call variables.
+"""Passes stored modules, the file observer and a call's environment variables to child processes.
 
 This covers multiprocessing with every start method, concurrent.futures and joblib. A fork server
-and pools that outlive a call keep the environment that they started with. Restarting them would
-cost up to seconds per call, so their processes reread the variables whenever they receive a task.
+and pools that outlive a call keep their initial environment. Restarting them could cost seconds per
+call, so their processes reread the variables whenever they receive a task.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import Any
 from . import modules, observe, openers
 from .places import Places
 
-#: The variables of a call are a few numbers and one path.
+#: An upper bound on a call's variables, which are a few numbers and one path.
 VARIABLES_BYTES = 65_536
 
 #: Evaluated by a new interpreter, which does not know where this package is.
@@ -28,12 +28,12 @@ BOOTSTRAP = (
     "(__import__('sys')) or __import__('_acme.pools').pools.adopt(**state)"
 )
 
-#: Of a function from a notebook: its archive, and the references of the running call's arguments.
+#: For a notebook function: its archive, and the argument references of the running call.
 current_call: tuple[dict[str, Any], dict[str, str]] | None = None
 
 
 class Variables:
-    """The variables of the current call, in a nameless file that all descendants have open."""
+    """The current call's environment variables, in an anonymous file shared with children."""
 
     def __init__(self, descriptor: int, applied: bytes = b"") -> None:
         self.descriptor = descriptor
@@ -46,7 +46,7 @@ class Variables:
         os.pwrite(self.descriptor, self.applied + b"\n", 0)
 
     def refresh(self) -> None:
-        """Only once per call, so that a value which the process has set itself stays."""
+        """Applies the variables once per call, so that the process's own changes are kept."""
         try:
             line = os.pread(self.descriptor, VARIABLES_BYTES, 0).partition(b"\n")[0]
             if line != self.applied:
@@ -57,7 +57,7 @@ class Variables:
             pass
 
     def follow(self) -> None:
-        """For child processes. All pools receive their tasks through this one method."""
+        """Makes a child refresh on ``_recv_bytes``, through which all pools receive tasks."""
         connection = sys.modules.get("multiprocessing.connection")
         if self._is_following or connection is None:
             return
@@ -73,7 +73,7 @@ class Variables:
 
 
 def share(stored: Any, project: list[str]) -> tuple[Variables, Any]:
-    """Installs ``stored``, a finder of ``modules.py``, and an observer, here and in children."""
+    """Installs the module finder ``stored`` and a file observer, here and in child processes."""
     variables = Variables(_nameless_file())
     observer = _install(stored, project, _nameless_file())
     _hand_down(stored, variables, observer)
@@ -96,7 +96,7 @@ def adopt(
     environment: dict[str, str] | None,
     call: tuple[dict[str, Any], dict[str, str]] | None,
 ) -> Callable[..., Any]:
-    """Runs in a spawned process, before anything of the user's is unpickled."""
+    """Sets up a spawned process, before any user object is unpickled."""
     global current_call
     import multiprocessing.connection  # noqa: F401
 
@@ -124,10 +124,10 @@ def adopt(
 
 
 def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
-    """A forked process inherits everything; any other begins by unpickling its Process object."""
+    """Sets up future children. Forks inherit the state; others unpickle it with their Process."""
 
     class Bootstrap:
-        """Becomes ``_call`` when it is unpickled, by way of ``adopt``."""
+        """Runs ``adopt`` when it is unpickled, and then becomes ``_call``."""
 
         __call__ = staticmethod(_call)
 
@@ -141,7 +141,7 @@ def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
                 "applied": variables.applied,
                 # The fork server may have been started by an earlier call.
                 "environment": dict(os.environ) if method == "forkserver" else None,
-                # joblib sends functions whole.
+                # joblib pickles functions by value, so it needs no archive.
                 "call": None if method == "loky" else current_call,
             }
             return eval, (BOOTSTRAP, {"path": [os.path.dirname(__file__)], "state": state})
@@ -150,7 +150,7 @@ def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
         reduced = object.__reduce_ex__(process, protocol)
         if multiprocessing.context.get_spawning_popen() is None or isinstance(reduced, str):
             return reduced
-        # The callable is unpickled first, so also before a Process subclass of the user's.
+        # The callable is unpickled first, even before a user's subclass of Process.
         return (Bootstrap(), (reduced[0], *reduced[1]), *reduced[2:])
 
     multiprocessing.process.BaseProcess.__reduce_ex__ = reduce  # type: ignore[method-assign,assignment]
@@ -162,7 +162,7 @@ def _call(function: Callable[..., Any], *args: Any) -> Any:
 
 
 def _nameless_file() -> int:
-    """Nothing is left behind, however the process ends."""
+    """Opens an anonymous file, which disappears however the process ends."""
     try:
         return os.memfd_create("acme-call")
     except (AttributeError, OSError):

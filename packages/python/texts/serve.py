@@ -1,10 +1,10 @@
-"""Makes the calls of one function for a slot of our worker, one after the other on the main thread.
+"""Runs the calls of one function for a worker slot, one at a time on the main thread.
 
-It needs nothing but the standard library. ``call-process.ts`` is the other side, and sends:
+It needs only the standard library. ``call-process.ts`` sends these requests:
 
-    prepare, suits   only to a spare, which starts before its function is known
+    prepare, suits   only to a spare process, which starts before its function is known
     load             the function, once
-    call             a batch of calls, each of which gets an answer of its own
+    call             a batch of calls, each of which is answered separately
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from .spare import Spare
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
-#: What a function from a notebook needs besides its own packages.
+#: The modules that a notebook function needs besides its own packages.
 NOTEBOOK_PROGRAMS = ("_acme.notebook", "_acme.pickled", "_acme.pickler", "zipfile")
 OWN_FILES = (
     os.path.dirname(sys._getframe().f_code.co_filename),
@@ -80,7 +80,7 @@ class Answers:
             head, body, sent, kept = self._outcome(step)
             with self._ending.between_calls():
                 reports = self._calls.reports
-                # Before the usage and the marker, which would count as something the call wrote.
+                # Report first: measuring usage and printing the marker would count as call writes.
                 has_result = request["op"] == "call" and head["outcome"] == "done"
                 head["files"] = reports and reports.take(has_result)
                 sent_bytes = len(body) + sum(buffer.nbytes for buffer in sent)
@@ -104,7 +104,7 @@ class Answers:
         head: dict[str, Any] = {"outcome": "done", "isLast": False}
         try:
             body, head["buffers"], sent, kept = held.pickled(step(), calls.holds_arrays)
-            # Those of a failed call wait for the next result, since only results are compared.
+            # A failed call's digests go with the next result, since only results are compared.
             head["randomStates"] = (calls.draws and calls.draws.take()) or None
         except BaseException as error:
             sent, kept = [], []
@@ -119,10 +119,10 @@ class Answers:
             body = json.dumps(described).encode()
         self._flush()
         if os.getpid() != self._pid:
-            # The function has forked, and the copy has come back here.
+            # The function forked, and this is the child returning from it.
             os._exit(0)
         if self._ending.has_begun:
-            # Whatever the function has made of the interruption is no result.
+            # Discard the outcome of a call that was interrupted by SIGTERM.
             sys.exit(TERMINATED)
         head["ms"] = (time.perf_counter() - start) * 1000
         return head, body, sent, kept
@@ -141,9 +141,9 @@ class Calls:
         self._ending = ending
         self._finder = modules.StoredModules({}, {})
         self._observer: Any = None
-        #: A call may redirect its standard error.
+        #: A duplicate of stderr for markers, since a call may redirect the original.
         self._output = os.dup(2)
-        #: The pickles of the arguments of the call before.
+        #: The pickled arguments of the previous call.
         self._pickles: list[Sequence[bytes]] = []
 
     def _observe(self, facts: dict[str, Any]) -> None:
@@ -161,7 +161,10 @@ class Calls:
         return self._spare.suits(modules.project_of(facts), facts["pickled"].get("modules", ()))
 
     def load(self, facts: dict[str, Any]) -> bool:
-        """Returns whether markers reach the worker. A wrapper script may have redirected them."""
+        """Loads the function.
+
+        Returns whether output markers reach the worker, since a wrapper script may redirect them.
+        """
         self.is_attached = facts["isAttached"]
         if self.is_attached:
             debugger.attach()
@@ -175,7 +178,7 @@ class Calls:
         self._choose_function({**facts, "module": module})
         try:
             if "text" in facts and "pickled" not in facts:
-                # Without the advice for a missing module, which is to name its file.
+                # Import directly, because `find` would wrongly advise naming the file on failure.
                 importlib.import_module(module)
             self._function.find()
         except SystemExit as error:
@@ -206,7 +209,10 @@ class Calls:
         os.write(self._output, self._marker)
 
     def batch(self, heads: list[Any], request: Sequence[bytes]) -> list[Callable[[], Any]]:
-        """An argument without pieces is that of the call before, whether that is made or not."""
+        """Returns a step for each call.
+
+        An argument without pieces repeats that of the previous call, even if that call never ran.
+        """
         pieces = iter(request)
         steps: list[Callable[[], Any]] = []
         for head in heads:
@@ -219,7 +225,7 @@ class Calls:
 
     def _call(self, head: dict[str, Any], pickles: list[Sequence[bytes]]) -> Any:
         self.holds_arrays = head["holdsArrays"]
-        # Made anew each time, so that a call which changes an argument harms no other.
+        # Unpickle for each call, so that modifying an argument does not affect other calls.
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in pickles]
         count = len(values) - len(head["keywords"])
         self._variables.publish(head["environment"])
@@ -233,7 +239,10 @@ class Calls:
 
 @contextlib.contextmanager
 def _awaiting_signal(ending: Any) -> Iterator[None]:
-    """A signal to the whole job may have cut a call short before our worker has got its own."""
+    """Briefly delays a result that a signal may have cut short.
+
+    A signal to the whole job can reach the call or its children before it reaches the worker.
+    """
     start = time.perf_counter()
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
     yield
@@ -276,7 +285,7 @@ def _plain_arguments(error: BaseException) -> Iterator[Any]:
 
 
 def _output_flusher() -> Callable[[], None]:
-    """What a call has printed belongs in its own log, also if C or Fortran has buffered it."""
+    """Returns a function that flushes Python's and C's buffers into the current call's log."""
     flushes: list[Callable[[], Any]] = [lambda: sys.stdout.flush(), lambda: sys.stderr.flush()]
     with contextlib.suppress(ImportError, OSError, AttributeError):
         import ctypes
@@ -306,7 +315,7 @@ class Usage:
             self._reset = os.open("/proc/self/clear_refs", os.O_WRONLY)
 
     def take(self, answer_bytes: int) -> dict[str, float]:
-        """The answer is still in memory, but is not among what the process keeps."""
+        """Returns the usage. ``keptBytes`` excludes the answer, which is about to be freed."""
         own = resource.getrusage(resource.RUSAGE_SELF)
         children = resource.getrusage(resource.RUSAGE_CHILDREN)
         faults = own.ru_minflt + own.ru_majflt
@@ -323,7 +332,7 @@ class Usage:
         return {"cpuMs": seconds * 1000, "peakBytes": peak * unit, "keptBytes": kept}
 
     def _read_memory(self, peak: int) -> int:
-        """Notes the resident memory, and returns its peak since the last time."""
+        """Records the resident memory, and returns its peak since the previous reading."""
         self._resident = peak
         with contextlib.suppress(OSError, IndexError):
             status = os.pread(self._status, 4096, 0)

@@ -16,10 +16,10 @@ Values = dict[str, Any]
 
 
 class Library(NamedTuple):
-    #: Gives the settings that differ from the defaults.
+    #: Returns the settings that differ from the defaults.
     read: Callable[[Any], Values]
     apply: Callable[[Any, Values], object]
-    #: Whether a setting can change values, and so counts as code.
+    #: Whether a setting can affect results, and so is part of the function's fingerprint.
     counts: Callable[[str], bool]
 
 
@@ -38,7 +38,7 @@ def _apply_numpy(numpy: Any, values: Values) -> None:
 
 
 def _read_sklearn(sklearn: Any) -> Values:
-    # `set_config` changes a copy of these for the current thread.
+    # `_global_config` has the defaults, since `set_config` changes only a thread-local copy.
     return _changed(sklearn.get_config(), sklearn._config._global_config)
 
 
@@ -97,7 +97,7 @@ def _apply_logging(logging: Any, values: Values) -> None:
     levels, manager = values.get("levels", {}), logging.root.manager
     logging.root.setLevel(levels.pop("", logging.root.level))
 
-    # No logger is made here: astropy, for one, first has to choose the class of its own.
+    # Set levels lazily instead of creating loggers: astropy must first set its logger class.
     def get_logger(name: str) -> Any:
         logger = type(manager).getLogger(manager, name)
         if name in levels:
@@ -110,14 +110,14 @@ def _apply_logging(logging: Any, values: Values) -> None:
     for name in levels.keys() & manager.loggerDict.keys():
         get_logger(name)
     logging.disable(values.get("disable", 0))
-    # The kernel's handlers stay behind. Without a handler, lines go to the call's log.
+    # The kernel's handlers are not copied. The fallback handler writes to the call's log.
     logging.lastResort.setLevel(logging.NOTSET)
 
 
 _PANDAS_STYLE = ("display.", "styler.", "plotting.")
 _SKLEARN_STYLE = ("display", "print_changed_only")
 
-#: By the name of the module.
+#: The supported libraries, by module name.
 LIBRARIES = {
     "numpy": Library(_read_numpy, _apply_numpy, lambda _: True),
     "sklearn": Library(

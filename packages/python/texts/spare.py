@@ -1,4 +1,4 @@
-"""Prepares a process for a map that has not come yet, by importing installed packages."""
+"""Warms up a spare process for a future map by importing installed packages."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ _stat = os.stat
 
 
 class Spare:
-    """``observer`` is installed already, so that the libraries open files through it."""
+    """Imports packages in advance. ``observer`` must be installed, to see the files they open."""
 
     def __init__(self, packages: Iterable[str], observer: Any) -> None:
         self._observer = observer
         # Installing or removing a package changes its folder on `sys.path`.
         installed = [one for one in sys.path if one.endswith("-packages")]
         self._stamps = {path: _stamp(path) for path in installed}
-        #: Whether each path existed that an import has asked about.
+        #: Whether each path that an import checked existed.
         self._existed: dict[str, bool] = {}
         with self._noting_lookups():
             for name in packages:
@@ -34,12 +34,12 @@ class Spare:
 
     @contextlib.contextmanager
     def _noting_lookups(self) -> Iterator[None]:
-        """A package may look for an optional file, or list a folder, while it is imported."""
+        """Records the paths that packages check or list while they are imported."""
         originals = {name: getattr(os, name) for name in ("stat", "access", "listdir", "scandir")}
 
         def look(function: Any, args: Any, keywords: Any) -> Any:
             path = args[0] if args else keywords.get("path", ".")
-            # A package may keep the wrapper for later.
+            # Record only during the imports, since a package may keep the wrapper.
             if os.stat is not _stat and isinstance(path, (str, os.PathLike)):
                 path = os.path.abspath(path)
                 self._existed[path] = _stamp(path) is not None

@@ -1,6 +1,6 @@
-// The graph of one task, as `client.submit` sends it, unfolded without Python: what is pickled around
-// the task is cut off, and its key and dependencies are read without executing anything. Whatever
-// looks different from what dask writes is left to Python.
+// A fast path that unfolds (materializes) the single-task graph of Python's `client.submit` without Python.
+// It cuts the task out of the pickle, and reads its key and dependencies without executing anything. Any
+// other layout is left to Python.
 import {
   isAcmeError,
   Pickled,
@@ -34,7 +34,7 @@ const opening = Buffer.from(
   "\x8c\x0adask._expr\x94\x8c\x11Expr._reconstruct\x94\x93\x94(h\x00\x8c\x07LLGExpr\x94\x93\x94}\x94",
   "latin1",
 );
-/** `}, token, {})`: what follows the task is of this length, and all but the token is known. */
+/** Matches `}, token, {})`, the fixed-length bytes that follow the task. */
 const closing = /^s\x8c\x20[0-9a-f]{32}\x94\}\x94t\x94R\x94\.$/;
 const closingBytes = 43;
 /** A task's fields, in the order of their names: _data_producer, _dependencies, …, key, kwargs. */
@@ -44,7 +44,7 @@ const keyField = 7;
 /** A graph that was unfolded without Python. */
 export interface QuickGraph {
   readonly graph: UnfoldedGraph;
-  /** What Python imports to read its task, as `module:name`. */
+  /** The globals that Python imports to unpickle the task, as `module:name`. */
   readonly names: ReadonlySet<string>;
 }
 
@@ -73,23 +73,23 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
   }
 }
 
-/** The pickle of the task alone: memo indexes stay right, since nothing before it is left out. */
+/** Truncates the pickle after the task. The bytes before the task stay, so memo indexes remain valid. */
 function cutOut(pickle: Uint8Array): Uint8Array | null {
   const { byteLength } = pickle;
   if (byteLength > pythonLimits.quickBytes) return null;
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, byteLength);
   const end = byteLength - closingBytes;
   if (end <= headBytes + opening.byteLength || !startsWith(bytes, 0, head)) return null;
-  // One frame holds all of it.
+  // The whole pickle must be one frame.
   if (bytes.readBigUInt64LE(head.byteLength) !== BigInt(byteLength - headBytes)) return null;
   if (!startsWith(bytes, headBytes, opening)) return null;
   if (!closing.test(bytes.toString("latin1", end))) return null;
-  // Which language it calls is found out by Python.
+  // Leave tasks that may call JavaScript to Python, which determines their language.
   if (bytes.includes("__js__")) return null;
   return Buffer.concat([head.subarray(0, 2), bytes.subarray(headBytes, end), Buffer.from(".")]);
 }
 
-/** The same task, with the same buffers; or one that fails, if it cannot be read. */
+/** Wraps a task's pickle so that an unpickling error produces a failing task. */
 function guarded(key: PickleNode, task: Uint8Array, buffers: readonly Uint8Array[]): Uint8Array {
   const args = [key, task, buffers.map((bytes) => new PyBuffer(bytes))];
   const call = new PyObject("call", programFunction("guard", "read"), args);
@@ -147,7 +147,7 @@ function unfolded(
   };
 }
 
-/** Annotations of simple values; null: there is something among them that only Python knows. */
+/** Reads annotations with simple values. Returns null if any of them needs Python. */
 function annotationsOf(annotations: unknown): ReadonlyMap<string, unknown> | null {
   if (annotations == null) return new Map();
   if (annotations instanceof Map) return annotations.size === 0 ? annotations : null;
@@ -156,7 +156,7 @@ function annotationsOf(annotations: unknown): ReadonlyMap<string, unknown> | nul
   return read instanceof Map ? read : null;
 }
 
-/** The same as it would cross the wire; undefined if it has no such form. */
+/** Converts a pickle node to a wire value, or returns undefined if that is impossible. */
 function plain(node: PickleNode): unknown {
   if (node === null || typeof node !== "object") return node;
   if (node instanceof PyFloat) return new WholeFloat(node.value);
@@ -179,7 +179,7 @@ function plainItems(items: readonly PickleNode[]): unknown[] | undefined {
 
 const cloudpickle = "cloudpickle.cloudpickle";
 
-/** Calls in a pickle that succeed wherever their names are found: nothing that a user wrote. */
+/** Callables that run no user code, and so cannot fail during unpickling once they are imported. */
 const tame = new Set([
   "dask._expr:Expr._reconstruct",
   `${cloudpickle}:_make_function`,
@@ -189,7 +189,7 @@ const tame = new Set([
   `${cloudpickle}:_function_setstate`,
   `${cloudpickle}:subimport`,
   "functools:partial",
-  // An array whose memory came along.
+  // These rebuild an array from its buffer.
   "numpy._core.numeric:_frombuffer",
   "numpy.core.numeric:_frombuffer",
   "numpy:dtype",
@@ -201,11 +201,11 @@ const isTame = (name: string): boolean => tame.has(name) || /^dask\._task_spec:\
 
 const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
 
-/** What is called, with all that Python has to agree with; null: it may fail. */
+/** Returns the name that Python must support for a call to succeed, or null if the call may fail anyway. */
 function callableName({ callable, maker, args }: PyObject): string | null {
   if (maker?.is(cloudpickle, "subimport")) return `${String(args[0])}:`;
   if (maker !== undefined) return isTame(nameOf(maker)) ? nameOf(maker) : null;
-  // The code of a function takes more or fewer arguments in other releases of Python.
+  // Include the argument count of a code object, which differs between Python versions.
   const isCode =
     callable instanceof PyObject &&
     callable.isMadeBy(cloudpickle, "_builtin_type") &&
@@ -214,10 +214,8 @@ function callableName({ callable, maker, args }: PyObject): string | null {
 }
 
 /**
- * Everything that reading a pickle makes Python import, as `module:name`.
- *
- * @param tree - what the pickle says
- * @returns also whether calls in it may fail although all these are found
+ * Lists the globals that unpickling imports, as `module:name`. `mayFail` is true if unpickling can fail
+ * even though all the imports succeed.
  */
 function importsOf(tree: PickleNode): { names: Set<string>; mayFail: boolean } {
   let mayFail = false;

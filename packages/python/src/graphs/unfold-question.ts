@@ -1,12 +1,12 @@
-// What to ask Python so that it unfolds a graph: frames for whoever speaks to it directly, and the
-// fields of dask's request `run`. Opens nothing.
+// Builds the requests that ask Python to unfold (materialize) a pickled Dask graph: frames for the helper
+// process, or a `run` request for a Dask worker.
 import { encodeMessage, Pickled, Serialized, smallFrameBytes, type WireKey } from "@acme/protocol";
 import { type PickleNode, PyBuffer, PyObject } from "../pickle/nodes.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import { splitPieces } from "../processes/python-child.js";
 import { programFunction, type RunFields, runRequest, unlogged } from "../python-programs.js";
 
-/** What of a client's `update-graph` decides what its tasks are. */
+/** The fields of a Python client's `update-graph` that determine its tasks. */
 export interface FoldedGraph {
   readonly expr_ser?: Serialized | Pickled | undefined;
   readonly keys: readonly WireKey[];
@@ -14,26 +14,29 @@ export interface FoldedGraph {
   readonly annotations?: unknown;
 }
 
-/** The first question about a graph, or about several of `counts` frames each; or one for more of one. */
+/**
+ * A request that starts unfolding (`frames`) or continues (`token`). For several graphs, `counts` has the
+ * number of frames of each.
+ */
 export type UnfoldQuestion =
   | { readonly frames: readonly Uint8Array[]; readonly counts?: readonly number[] }
   | { readonly token: number };
 
 /**
- * The first question about a graph; nothing that was received is copied.
+ * Builds the first request for a graph, without copying its frames.
  *
- * @param isWhole - large buffers go along, which is needed where Python looks into them; else it is
- *   told their sizes, and its answer names what of them belongs to which task
+ * @param isWhole - whether to include large buffers, which is necessary if unpickling reads them. Otherwise
+ *   Python receives only their sizes, and replies with the ranges that each task uses
  */
 export function unfoldQuestion(graph: FoldedGraph, isWhole: boolean): UnfoldQuestion {
   return { frames: framesOf(graph, isWhole) };
 }
 
 /**
- * The first answers about several graphs, for one question.
+ * Starts unfolding several graphs with one request.
  *
  * @param isWhole - as for {@link unfoldQuestion}
- * @returns one for each graph that Python has come to, in their order
+ * @returns the first answer for each graph that Python processed, in order
  * @example
  * ```ts
  * const helper = new PythonHelper("python3");
@@ -47,7 +50,7 @@ export async function firstAnswers(
 ): Promise<Uint8Array[]> {
   const each = graphs.map((graph) => framesOf(graph, isWhole));
   const frames = each.flat();
-  // One alone may be large, and to join answers is to copy them.
+  // Do not batch a single graph: it may be large, and joining answers copies them.
   if (each.length === 1) return [await ask({ frames })];
   return splitPieces(await ask({ frames, counts: each.map(({ length }) => length) }));
 }
@@ -64,7 +67,7 @@ function framesOf(graph: FoldedGraph, isWhole: boolean): Uint8Array[] {
   } as object);
 }
 
-/** Large buffers of a pickled graph, by their places. */
+/** Returns the sizes of a pickled graph's large buffers, by frame index. */
 function sizesOfLarge(folded: FoldedGraph["expr_ser"]): Map<number, number> {
   const sizes = new Map<number, number>();
   if (!(folded instanceof Serialized) || folded.header.get("serializer") !== "pickle") return sizes;
@@ -84,7 +87,7 @@ function without(
   return new Serialized(folded.headerBytes, frames);
 }
 
-/** The same question as a request that an unmodified dask worker answers; large frames are not copied. */
+/** Wraps a question in a `run` request for an unmodified Dask worker. Large frames are not copied. */
 export function unfoldRequest(question: UnfoldQuestion): RunFields<Pickled> {
   const { bytes, buffers } = writePickle(ticketOf(question), { outOfBandBytes: smallFrameBytes });
   return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
@@ -106,14 +109,14 @@ function ticketOf(question: UnfoldQuestion): PickleNode {
 
 const frame = 0x95;
 const headBytes = 2;
-/** Bytes of the length, and what comes of it, by opcode. */
+/** The opcodes of long strings and bytes, with the size of their length field and their Python type. */
 const long = new Map<number, readonly [number, string]>([
   [0x42, [4, "bytes"]],
   [0x8e, [8, "bytes"]],
   [0x58, [4, "str"]],
   [0x8d, [8, "str"]],
 ]);
-/** Bytes after opcodes that stand by themselves: Python makes no frame of fewer than four bytes. */
+/** Operand sizes of the opcodes that can appear outside frames. Python does not frame fewer than 4 bytes. */
 const short = new Map<number, number>([
   ...[0x28, 0x29, 0x2e, 0x52, 0x5d, 0x61, 0x62, 0x65, 0x73, 0x74, 0x75, 0x7d].map(bare),
   ...[0x81, 0x85, 0x86, 0x87, 0x88, 0x89, 0x8f, 0x90, 0x91, 0x92, 0x94, 0x97, 0x98].map(bare),
@@ -126,13 +129,12 @@ function bare(opcode: number): [number, number] {
 }
 
 /**
- * Takes long texts and strings of bytes out of a pickled graph, so that they are buffers beside it, as
- * arrays are: who unfolds the graph need not have them. Python writes what is long between the frames of a
- * pickle, so that no opcode has to be read to find it; what looks different stays as it is.
+ * Moves long strings and bytes out of a pickled graph into separate buffers, so that they need not be sent
+ * to the process that unfolds it. Python writes long values between pickle frames, so finding them takes no
+ * full parse.
  *
- * @param folded - a pickled graph
- * @returns the same graph, for materialize.py: calls of `_acme_kept` stand where something long was,
- *   which is the buffer of that number; the argument itself if there is nothing long in it
+ * @returns the graph for materialize.py, with each long value replaced by an `_acme_kept` call that names
+ *   its buffer; or `folded` itself if it has no long values or an unexpected layout
  */
 export function thinGraph(folded: Serialized): Serialized {
   const [pickle, ...buffers] = folded.frames;
@@ -169,7 +171,7 @@ function takeOut(pickle: Uint8Array, firstNumber: number) {
 const lengthAt = (bytes: Buffer, at: number, wordBytes: number): number =>
   wordBytes === 4 ? bytes.readUInt32LE(at) : Number(bytes.readBigUInt64LE(at));
 
-/** GLOBAL, BININT, TUPLE1, REDUCE: they leave the memo as it is. */
+/** Encodes an `_acme_kept` call with GLOBAL, BININT, TUPLE1 and REDUCE, none of which changes the memo. */
 function call(kind: string, number: number): Uint8Array {
   const integer = Buffer.alloc(4);
   integer.writeInt32LE(number);

@@ -1,5 +1,5 @@
-// Python's answers about a graph, read: columns for all tasks, and slabs of run specs that stay
-// pickled. Nothing of a user is opened. Corresponds to the answers that materialize.py makes.
+// Parses the answers of materialize.py into an unfolded graph: columns with an entry per task, and slabs of
+// run specs, which stay pickled.
 import {
   decodeMessage,
   isAcmeError,
@@ -13,7 +13,7 @@ import {
 import { PythonError } from "../errors.js";
 import { splitPieces } from "../processes/python-child.js";
 
-/** Python could not unfold it: its exception as text, and as Python would send it to a client. */
+/** The exception that Python raised while unfolding, as text and pickled for the client. */
 export interface UnfoldFailure {
   readonly error: string;
   readonly exception: Uint8Array;
@@ -22,7 +22,7 @@ export interface UnfoldFailure {
 
 type Document = ReadonlyMap<string, unknown>;
 
-/** Python has looked into buffers that it was not sent: it has to be asked with all of them. */
+/** Python needed buffers that were left out. The request must be repeated with all buffers. */
 export interface LacksBuffers {
   readonly lacks: true;
 }
@@ -38,17 +38,16 @@ export class UnfoldedReader {
   readonly #buffers: Uint8Array[] = [];
   readonly #sent: readonly Uint8Array[];
 
-  /** @param sent - frames of the pickled graph, of which answers may name parts */
+  /** @param sent - the frames of the pickled graph, to which answers may refer */
   constructor(sent: readonly Uint8Array[] = []) {
     this.#sent = sent;
   }
 
   /**
-   * Takes one answer.
+   * Processes one answer.
    *
-   * @returns the graph or why there is none, what the question lacked, or the token to ask with for
-   *   more of it
-   * @throws PythonError if the answer makes no sense, or Python has lost the graph meanwhile
+   * @returns the complete graph, a failure, a request for the omitted buffers, or a token for fetching more
+   * @throws PythonError if the answer is malformed, or Python no longer has the graph
    */
   take(answer: Uint8Array): Taken {
     try {
@@ -87,7 +86,7 @@ export class UnfoldedReader {
     if (count < 0 || (offsets[count] as number) > bytes.byteLength) {
       throw malformed("a slab is shorter than its offsets say");
     }
-    // Answers are as long as one is asked for, slabs as long as a task lives.
+    // Copy the buffers, so that a long-lived task does not keep the whole answer in memory.
     this.#buffers.push(...fresh.map(owned));
     const buffers = this.#buffersOf(about.get("buffers_of"));
     this.#slabs.push({ ...patchBytes(offsets, bytes), buffers });
@@ -107,7 +106,7 @@ export class UnfoldedReader {
     return found;
   }
 
-  /** Not copied: a large frame has memory of its own. */
+  /** Returns a view of a sent frame. It needs no copy, because a large frame has its own allocation. */
   #partOf([frame, start, length]: number[]): Uint8Array | undefined {
     const end = (start as number) + (length as number);
     const whole = this.#sent[frame as number];
@@ -157,15 +156,15 @@ function column<T extends { readonly length: number }>(
   return values;
 }
 
-/** A copy; `slice` of a Buffer would be none. */
+/** Copies bytes. `slice` would return a view if they are a Buffer. */
 const owned = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
-/** Little-endian words in memory of their own. */
+/** Copies bytes into an array of little-endian 32-bit words. */
 function words(bytes: Uint8Array): Uint32Array {
   return new Uint32Array(owned(bytes.subarray(0, bytes.byteLength & ~3)).buffer);
 }
 
-/** What msgpack could not say comes as a pickle, and goes on as one. */
+/** Decodes annotations. Values that msgpack cannot represent arrive pickled and stay pickled. */
 function annotationsOf(packed: Uint8Array): ReadonlyMap<string, unknown> {
   return withPickles(document(packed, true)) as ReadonlyMap<string, unknown>;
 }

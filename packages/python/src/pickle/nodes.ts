@@ -1,5 +1,5 @@
-// What a pickle says, as a tree of plain data: nothing in it was executed, and whatever Python would
-// make by calling something stays a note of what it would call. Values are made of it elsewhere.
+// The syntax tree of a pickle. Nothing is executed: imports and calls are represented as nodes. The code in
+// `values/` converts these nodes to JavaScript values.
 
 /**
  * One value of a pickle. `null` is None, a number or bigint an int or float, bytes a `bytes` or
@@ -23,7 +23,7 @@ export type PickleNode =
   | PyObject
   | PyBuffer;
 
-/** A float that is to stay one although it is a whole number; read as one only for who asks. */
+/** A float with an integer value, such as `1.0`. The reader creates these only with `keepsFloats`. */
 export class PyFloat {
   readonly value: number;
 
@@ -66,21 +66,21 @@ export class PyGlobal {
     this.name = name;
   }
 
-  /** True if it is this name of this module. */
+  /** Whether this is `module.name`. */
   is(module: string, name: string): boolean {
     return this.name === name && this.module === module;
   }
 }
 
-/** What goes into a {@link PyObject}. */
+/** The optional parts of a {@link PyObject}. */
 export interface PyObjectParts {
   readonly kwargs?: ReadonlyMap<PickleNode, PickleNode> | null | undefined;
   readonly state?: PickleNode | undefined;
 }
 
 /**
- * Something that Python makes by a call, or by `cls.__new__` and a state: an instance of a class, a
- * function, an exception.
+ * An object that Python creates by a call, or by `cls.__new__` and a state: for example an instance, a
+ * function or an exception.
  */
 export class PyObject {
   /** `"call"`: `callable(*args)`; `"new"`: `callable.__new__(callable, *args, **kwargs)`. */
@@ -89,11 +89,11 @@ export class PyObject {
   readonly callable: PickleNode;
   readonly args: readonly PickleNode[];
   readonly kwargs: ReadonlyMap<PickleNode, PickleNode> | null;
-  /** What `__setstate__` gets; undefined if there is none. */
+  /** The argument of `__setstate__`, if any. */
   state: PickleNode | undefined;
-  /** What is appended or added to it, if it is a list or set of its own class. */
+  /** The items, if the object is a subclass of list or set. */
   items: PickleNode[] | null = null;
-  /** What is set on it, if it is a dict of its own class. */
+  /** The entries, if the object is a subclass of dict. */
   entries: Map<PickleNode, PickleNode> | null = null;
 
   constructor(
@@ -109,18 +109,18 @@ export class PyObject {
     this.state = parts.state;
   }
 
-  /** The global that makes it; undefined where that is something made itself. */
+  /** The callable if it is a global, and otherwise undefined. */
   get maker(): PyGlobal | undefined {
     return this.callable instanceof PyGlobal ? this.callable : undefined;
   }
 
-  /** True if this name of this module makes it. */
+  /** Whether the callable is `module.name`. */
   isMadeBy(module: string, name: string): boolean {
     return this.callable instanceof PyGlobal && this.callable.is(module, name);
   }
 }
 
-/** Memory that is written beside the pickle where that is allowed. Read, it is a Uint8Array. */
+/** A buffer to write out of band, if the options allow it. It is read back as a Uint8Array. */
 export class PyBuffer {
   readonly bytes: Uint8Array;
 
@@ -129,13 +129,13 @@ export class PyBuffer {
   }
 }
 
-/** `module.name`, to be written. */
+/** Creates a node for `module.name`. */
 export function pyGlobal(module: string, name: string): PyGlobal {
   return new PyGlobal(module, name);
 }
 
 /**
- * The call of something that Python imports, to be written.
+ * Creates a node for the call `module.name(*args)`.
  *
  * @example
  * ```ts

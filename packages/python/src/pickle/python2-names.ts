@@ -1,5 +1,5 @@
-// Names that pickles of protocol 2 have in the spelling of Python 2, as Python 3 writes and reads
-// them there: the inverse of its module `_compat_pickle`. Later protocols know nothing of it.
+// Maps Python 2 names to Python 3 names, like Python's `_compat_pickle`. Python 3 still writes the old
+// names in pickle protocol 2, but not in later protocols.
 
 const modules = new Map([
   ["BaseHTTPServer", "http.server"],
@@ -103,7 +103,7 @@ const names = new Map<string, readonly [module: string, name: string]>([
   ["whichdb:whichdb", ["dbm", "whichdb"]],
 ]);
 
-/** The name of today for one of Python 2; other names are given as they are. */
+/** Returns the Python 3 name for a Python 2 name. Other names are returned unchanged. */
 export function currentName(module: string, name: string): readonly [module: string, name: string] {
   return names.get(`${module}:${name}`) ?? [modules.get(module) ?? module, name];
 }

@@ -1,5 +1,5 @@
-// Reads a pickle without executing it. The table says what each opcode does to a stack on which a
-// tree grows; nothing is called. Bounds count what is made, since a few bytes can ask for much.
+// Parses a pickle into a tree without executing it. A table defines each opcode's effect on the stack.
+// Limits apply to the nodes created as well as the input size, since a small pickle can expand greatly.
 import { LimitError } from "@acme/protocol";
 import { PickleFormatError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -126,7 +126,7 @@ function stackGlobal(machine: Machine): void {
 class Machine {
   readonly source: ByteSource;
   protocol = 5;
-  /** What STOP found; undefined before. */
+  /** The result, set by STOP. */
   result: PickleNode | undefined;
   readonly #stack: PickleNode[] = [];
   /** Heights of the stack at the open marks. */
@@ -216,7 +216,7 @@ class Machine {
     this.push(new PyTuple(items));
   }
 
-  /** APPENDS to a list or to what is one of its own class; ADDITEMS likewise. */
+  /** Handles APPENDS and ADDITEMS for lists, sets and their subclasses. */
   append(items: readonly PickleNode[]): void {
     const target = this.top();
     if (Array.isArray(target)) for (const item of items) target.push(item);
@@ -278,8 +278,8 @@ class Machine {
   }
 
   /**
-   * POP. A class that sets its state by a function has the call of that written, and its result
-   * dropped: functions that cloudpickle writes come so.
+   * Handles POP. A custom state setter, which cloudpickle uses for functions, is pickled as the call
+   * `setter(object, state)` followed by POP. In that case, attaches the state to the object.
    */
   drop(): void {
     const node = this.pop();
@@ -337,14 +337,14 @@ class ByteSource {
     return this.#view.getInt32(this.#advance(4), true);
   }
 
-  /** A length of 64 bits, which is no more than what is left. */
+  /** Reads a 64-bit length, which must not exceed the size of the pickle. */
   length64(): number {
     const length = this.#view.getBigUint64(this.#advance(8), true);
     if (length > BigInt(this.#bytes.length)) throw this.error("a length beyond the end");
     return Number(length);
   }
 
-  /** The one number that Python writes big-endian. */
+  /** Reads a float. Unlike pickle's integers, floats are big-endian. */
   f64(): number {
     return this.#view.getFloat64(this.#advance(8), false);
   }
@@ -358,11 +358,11 @@ class ByteSource {
   text(length: number): string {
     const at = this.#advance(length);
     const text = this.#text.toString("utf8", at, at + length);
-    // Either a replacement character that was sent, or half of a surrogate pair, or damage.
+    // U+FFFD may be genuine, or may stand for a lone surrogate or invalid bytes.
     return text.includes("\ufffd") ? this.#looseText(at, at + length) : text;
   }
 
-  /** Text up to the end of the line, which is read too. */
+  /** Reads a line and consumes its newline. */
   line(): string {
     const end = this.#bytes.indexOf(0x0a, this.offset);
     if (end < 0) throw this.error("a line without end");
@@ -394,7 +394,7 @@ class ByteSource {
     return at;
   }
 
-  /** Python also writes halves of surrogate pairs, three bytes each, which UTF-8 forbids. */
+  /** Decodes text with lone surrogates, which Python writes as three bytes although UTF-8 forbids them. */
   #looseText(from: number, to: number): string {
     const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
     let text = "";

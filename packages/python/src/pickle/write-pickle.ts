@@ -1,5 +1,5 @@
-// Writes pickles of protocol 5. What was written before is remembered and named again, as Python
-// does it, so that shared and cyclic values stay so and names are written once.
+// Writes pickles of protocol 5. Objects are memoized as in Python, which preserves shared and cyclic
+// references and writes each name only once.
 import { LimitError } from "@acme/protocol";
 import { PythonValueError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -14,7 +14,7 @@ import {
 } from "./nodes.js";
 import { opcodes as op } from "./opcodes.js";
 
-/** A pickle and the memory beside it. */
+/** A pickle and its out-of-band buffers. */
 export interface Pickle {
   readonly bytes: Uint8Array;
   /** Out-of-band buffers in the order in which the pickle asks for them. */
@@ -23,20 +23,19 @@ export interface Pickle {
 
 export interface PickleOptions {
   /**
-   * Gives what to write for a value that is no {@link PickleNode}. Called once per object.
+   * Converts a value that is not a {@link PickleNode}. Called once per object.
    *
-   * @throws PythonValueError if there is nothing
+   * @throws PythonValueError if the value cannot be converted
    */
   readonly convert?: ((value: unknown) => PickleNode) | undefined;
-  /** Bytes from which a {@link PyBuffer} goes beside the pickle; default: never. */
+  /** The size from which a {@link PyBuffer} is written out of band. By default none is. */
   readonly outOfBandBytes?: number | undefined;
 }
 
 /**
- * Writes a pickle.
+ * Serializes a node as a pickle.
  *
- * @param node - what it says
- * @throws PythonValueError for what has no form; LimitError beyond `pickleLimits.depth`
+ * @throws PythonValueError for an unsupported value; LimitError beyond `pickleLimits.depth`
  * @example
  * ```ts
  * const { bytes } = writePickle(new Map([["x", PyTuple.of(1, 2.5, null)]])); // {"x": (1, 2.5, None)}
@@ -49,13 +48,13 @@ export function writePickle(node: PickleNode, options: PickleOptions = {}): Pick
   return writer.finish();
 }
 
-/** Strings between these lengths are remembered: names that come again, not texts. */
+/** Strings within these lengths are memoized, since they are likely to be repeated names. */
 const rememberedText = { min: 4, max: 64 };
 
 /** Items per opcode, as Python writes them. */
 const batchItems = 1000;
 
-/** Writes a pickle bit by bit; for those who put pickles together from parts. */
+/** Writes a pickle incrementally, for callers that assemble pickles from parts. */
 export class PickleWriter {
   readonly #sink = new ByteSink();
   readonly #options: PickleOptions;
@@ -70,29 +69,29 @@ export class PickleWriter {
     this.#options = options;
   }
 
-  /** The opcode that a pickle begins with. */
+  /** Writes the protocol header. */
   begin(): void {
     this.#sink.u8(op.PROTO);
     this.#sink.u8(5);
   }
 
-  /** The opcode that ends it, and all of it. */
+  /** Writes STOP and returns the remaining output. */
   finish(): Pickle {
     this.#sink.u8(op.STOP);
     return this.take();
   }
 
-  /** What was written since the last call. */
+  /** Returns the output written since the last call. */
   take(): Pickle {
     return { bytes: this.#sink.take(), buffers: this.#buffers.splice(0) };
   }
 
-  /** What is remembered now stays so; what is remembered from now on goes with `rollback()`. */
+  /** Saves the state of the memo for `rollback()`. */
   checkpoint(): void {
     this.#sinceCheckpoint = { memoized: this.#memoized, added: [] };
   }
 
-  /** Forgets what was remembered since the checkpoint. */
+  /** Restores the memo to the checkpoint. */
   rollback(): void {
     const since = this.#sinceCheckpoint;
     if (since === undefined) return;
@@ -199,7 +198,7 @@ export class PickleWriter {
     if (open > 0) this.#sink.u8(op.SETITEMS);
   }
 
-  /** Notes are written as they are; what a user gave has to be a key that Python takes. */
+  /** Makes a user's value hashable. Without a converter, keys are already nodes and stay unchanged. */
   #key(key: unknown): unknown {
     const { convert } = this.#options;
     if (typeof key !== "object" || key === null || convert === undefined) return key;
@@ -211,7 +210,7 @@ export class PickleWriter {
     if (tuple.items.length > 0) this.#remember(tuple);
   }
 
-  /** The items of a tuple, and the tuple. */
+  /** Writes a tuple without memoizing it. */
   #arguments(items: readonly unknown[]): void {
     const short = [op.EMPTY_TUPLE, op.TUPLE1, op.TUPLE2, op.TUPLE3][items.length];
     if (short === undefined) this.#sink.u8(op.MARK);
@@ -267,7 +266,7 @@ export class PickleWriter {
       throw new PythonValueError(`a ${typeof value} cannot be pickled`);
     }
     const node = this.#conversions.get(value) ?? convert(value);
-    // Once per object, so that what is shared stays shared and a circle comes to an end.
+    // Convert each object only once, to preserve sharing and to terminate on cycles.
     if (typeof value === "object" && !this.#conversions.has(value)) {
       this.#conversions.set(value, node);
       this.#sinceCheckpoint?.added.push(value);
@@ -296,7 +295,7 @@ export class PickleWriter {
   }
 }
 
-/** With a converter every view is its business: bytes and arrays are told apart there. */
+/** Whether to write a value as `bytes`. If there is a converter, it handles every view except Buffer. */
 function isPlainBytes(node: object, options: PickleOptions): node is Uint8Array {
   return node instanceof Uint8Array && (options.convert === undefined || Buffer.isBuffer(node));
 }
@@ -318,7 +317,7 @@ function writeNumber(sink: ByteSink, value: number): void {
   } else writeInteger(sink, BigInt(value));
 }
 
-/** Two's complement, little-endian, as short as it goes. */
+/** Writes an integer in its shortest little-endian two's complement form. */
 function writeInteger(sink: ByteSink, value: bigint): void {
   const magnitude = value < 0n ? -value - 1n : value;
   const bits = magnitude === 0n ? 0 : magnitude.toString(2).length;
@@ -335,7 +334,7 @@ function writeInteger(sink: ByteSink, value: bigint): void {
   sink.bytes(Buffer.from(hex.padStart(length * 2, "0"), "hex").reverse());
 }
 
-/** Halves of surrogate pairs, which UTF-8 forbids, go as Python's `surrogatepass` has them. */
+/** Writes a string. Lone surrogates are encoded as with Python's `surrogatepass`. */
 function writeText(sink: ByteSink, text: string): void {
   const loose = /\p{Surrogate}/u.test(text) ? looseBytes(text) : undefined;
   const length = loose?.length ?? Buffer.byteLength(text, "utf8");
@@ -424,13 +423,13 @@ class ByteSink {
     this.#bytes.set(bytes, at);
   }
 
-  /** Text of which the length in UTF-8 is known. */
+  /** Writes text whose UTF-8 length is already known. */
   text(text: string, byteLength: number): void {
     const at = this.#advance(byteLength);
     this.#bytes.write(text, at, byteLength, "utf8");
   }
 
-  /** What was written since the last call, in memory of its own. */
+  /** Returns a copy of the bytes written since the last call. */
   take(): Uint8Array {
     const taken = new Uint8Array(this.#length);
     taken.set(this.#bytes.subarray(0, this.#length));
@@ -451,11 +450,11 @@ class ByteSink {
 }
 
 /**
- * A key as Python can look it up: arrays become tuples, sets frozen ones.
+ * Converts a key to a type that Python can hash: arrays become tuples, and sets become frozensets.
  *
- * @param key - a note or a value
- * @param convert - gives what to write for a value that is no note
- * @throws PythonValueError for what Python refuses as a key, such as a dict or an array of NumPy
+ * @param key - a pickle node or a JavaScript value
+ * @param convert - converts a JavaScript value to a node
+ * @throws PythonValueError for an unhashable value, such as a dict or a NumPy array
  */
 function hashable(key: unknown, convert: (value: object) => unknown, depth = 0): unknown {
   if (typeof key !== "object" || key === null) return key;

@@ -3,9 +3,9 @@
 import { randomUUID } from "node:crypto";
 
 export class CallOutput {
-  /** Begins with a character that it has nowhere else, and that text does not contain. */
+  /** The separator between calls. It has a single NUL at its start, which normal text does not contain. */
   readonly marker = `\0${randomUUID()}`;
-  /** What the current call has printed. */
+  /** The number of bytes that the current call has printed. */
   bytes = 0;
   readonly #markerBytes = Buffer.from(this.marker);
   readonly #write: (bytes: Buffer) => void;
@@ -38,7 +38,7 @@ export class CallOutput {
     this.#add(mayBeMarker ? rest.subarray(0, last) : rest);
   }
 
-  /** Makes the next call the current one, and writes what that has printed so far. */
+  /** Advances to the next call, and writes its buffered output. */
   next(): void {
     this.bytes = 0;
     for (const bytes of this.#later.shift() ?? []) this.#emit(bytes);

@@ -1,5 +1,5 @@
-// A Python process that imports one function and makes its calls; serve.py is the other side. It is sent
-// a batch of calls, makes them one after the other, and answers each as soon as it has ended.
+// Controls a Python process (serve.py) that imports one function and executes its calls. The process
+// receives calls in batches, runs them in order, and answers each as soon as it ends.
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { Serialized } from "@acme/protocol";
 import { PythonCrashError } from "../errors.js";
@@ -22,7 +22,7 @@ import { PythonChild, splitPieces } from "./python-child.js";
 export interface PackagePlace {
   /** The folder that holds the outermost package. */
   readonly root: string;
-  /** The file is imported as a module of the package, and not as a script. */
+  /** Whether the file is imported as a module of the package, rather than as a script. */
   readonly isMember: boolean;
 }
 
@@ -31,19 +31,19 @@ interface ServedFile extends PythonSource {
   readonly package?: PackagePlace | undefined;
 }
 
-/** The function of a process, and the form in which it gives its results. */
+/** The function that a process calls, and the format of its results. */
 export type ServedFunction = (PythonImport | ServedFile) &
   Pick<PythonCallRules, "form"> & {
-    /** By absolute path: texts that are imported in place of these files, also in child processes. */
+    /** Sources by absolute path, which are imported instead of those files, in child processes too. */
     readonly texts?: Readonly<Record<string, string>> | undefined;
     /** The dimensions of one result, if results are stacked. */
     readonly rank?: number | undefined;
   };
 
 interface ProcessUsage {
-  /** Since the process started. */
+  /** The CPU time since the process started. */
   readonly cpuMs: number;
-  /** During the request, and after it. */
+  /** The peak memory during the request. `keptBytes` is the memory in use afterwards. */
   readonly peakBytes: number;
   readonly keptBytes: number;
 }
@@ -54,7 +54,7 @@ interface ProcessFiles {
     readonly path: string;
     readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
   }[];
-  /** When the request began and ended; only with `reads`. */
+  /** When the request began and ended. Present only together with `reads`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
   /** For each `lru_cache` that holds files: its hits, and the files that it has opened meanwhile. */
   readonly caches?: readonly {
@@ -69,7 +69,7 @@ interface ProcessFiles {
     readonly prefix: string;
     readonly packages: Readonly<Record<string, string>>;
   };
-  /** The request has failed, and all that the process wrote meanwhile was printed output. */
+  /** Whether the request failed without writing anything except printed output. */
   readonly wroteNothing: boolean;
 }
 
@@ -77,22 +77,22 @@ interface CallProcessOptions {
   readonly executable: string;
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
-  /** What it writes to its standard output and error, unless it is attached. */
+  /** Receives the process's stdout and stderr, unless it is attached. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
-  /** It has our terminal, opens pdb after an exception, and gives the `repr` of each value. */
+  /** Whether to debug: the process shares the terminal, opens pdb on exceptions, and returns `repr` strings. */
   readonly isAttached?: boolean | undefined;
 }
 
 interface Call {
   readonly args: readonly unknown[];
   readonly keywords: Readonly<Record<string, unknown>>;
-  /** Variables that are set for it. */
+  /** The environment variables to set for the call. */
   readonly environment: Readonly<Record<string, string>>;
   /** Large arrays of the result may stay in Python; see {@link CallProcess.held}. */
   readonly holdsArrays?: boolean | undefined;
 }
 
-/** Python makes no further call of a batch once it has reached one of these. */
+/** Python ends a batch early when it reaches one of these limits. */
 interface BatchLimits {
   readonly ms?: number;
   readonly answerBytes?: number;
@@ -104,35 +104,38 @@ const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const decoder = new TextDecoder();
 const parsed = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
 
-/** The process leads a group of its own unless it is attached, and keeps this one alive only during a request. */
+/**
+ * A Python process that executes calls. Unless attached, it has its own process group. It keeps the Node
+ * process alive only during a request.
+ */
 export class CallProcess {
   readonly #executable: string;
   readonly #isAttached: boolean;
   readonly #child: PythonChild;
   readonly #answers: Uint8Array[] = [];
   #wake = (): void => {};
-  /** Why it has ended. */
+  /** Why the process ended, or undefined while it runs. */
   #end: string | undefined;
-  /** As of the last answer. */
+  /** The resource usage reported in the last answer. */
   usage: ProcessUsage | undefined;
-  /** With the last answer: digests of the states from which calls drew random numbers, by generator. */
+  /** Digests of the random states that calls drew from, by generator, as reported in the last answer. */
   randomStates: Readonly<Record<string, string>> | undefined;
-  /** With the last answer; undefined if the last request got none. */
+  /** The file activity reported in the last answer. Undefined if the last request was not answered. */
   files: ProcessFiles | undefined;
-  /** The arrays of the last result that have stayed in Python; undefined: none. */
+  /** The arrays of the last result that are still in Python, if any. */
   held: HeldArrays | undefined;
-  /** What stood for the held arrays of the call before, and was never written to. */
+  /** The untouched placeholder buffers of the previous call's held arrays, kept for reuse. */
   #placeholders: ArrayBufferLike[] = [];
-  /** For the answers that come next. */
+  /** The buffers into which the next answers are read. */
   #memory: Uint8Array[] = [];
   /** How long Python took for the last answer. */
   durationMs = 0;
-  /** Whether its output comes straight to us, so that markers can divide it among calls. */
+  /** Whether batching is possible: output must arrive directly, so that markers can split it by call. */
   takesBatches = false;
-  /** Further answers to the last request are to come. */
+  /** Whether more answers to the last request are expected. */
   hasMoreAnswers = false;
   readonly #output: CallOutput;
-  /** The arguments of the call before, which Python still has. */
+  /** The previous call's arguments, which Python still has. */
   #sent: readonly unknown[] = [];
 
   constructor({ executable, cwd, env, onOutput, isAttached = false }: CallProcessOptions) {
@@ -158,27 +161,31 @@ export class CallProcess {
     });
   }
 
-  /** Also that of its group; undefined if it could not be started. */
+  /** The process id, which is also its group id. Undefined if the process could not be started. */
   get pid(): number | undefined {
     return this.#child.pid;
   }
 
-  /** An end in the middle of a batch shows only at the call that it has cut short. */
+  /** Whether the process has ended. Stays false until the answers that it did send have been consumed. */
   get hasEnded(): boolean {
     return this.#end !== undefined && !this.hasMoreAnswers;
   }
 
   /**
-   * Makes it a spare for a function like this one, which may be loaded later.
+   * Warms up this process as a spare, ready to load a function similar to `like`.
    *
-   * @param packages - installed modules to import meanwhile
+   * @param packages - the installed modules to import in advance
    * @throws PythonException, PythonCrashError
    */
   async prepare(like: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
     await this.#ask({ ...like, op: "prepare", packages });
   }
 
-  /** Whether a spare is still as a new process for this function would be. @throws as {@link prepare} */
+  /**
+   * Whether this spare is equivalent to a fresh process for the function.
+   *
+   * @throws PythonException, PythonCrashError
+   */
   async suits({ texts: _, ...served }: ServedFunction): Promise<boolean> {
     return (await this.#ask({ ...served, op: "suits" })) === true;
   }
@@ -194,9 +201,9 @@ export class CallProcess {
   }
 
   /**
-   * Sends a batch, and returns the value of its first call. Python may end the batch after any call.
+   * Sends a batch, and returns the result of its first call. Python may end the batch after any call.
    *
-   * @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there
+   * @throws PythonException, PythonCrashError; PythonValueError for an unconvertible argument
    */
   call(first: Call, following: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
     this.files = undefined;
@@ -204,7 +211,7 @@ export class CallProcess {
     try {
       for (const call of following) calls.push(this.#encode(call));
     } catch {
-      // That call will be the first of its own batch, and fail there.
+      // End the batch before a call that cannot be encoded. It fails later, as the first of its own batch.
     }
     const heads = calls.map(({ head }) => head);
     return this.#ask(
@@ -216,7 +223,7 @@ export class CallProcess {
   #encode({ args, keywords, environment, holdsArrays = false }: Call) {
     const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...named.map(([, value]) => value)];
-    // What all calls share may be large, and is sent once.
+    // Skip objects that the previous call also received, since shared arguments may be large.
     const pickles = values.map((value, at) => {
       if (typeof value === "object" && value === this.#sent[at]) return [];
       const { bytes, buffers } = writePickle(value as never, valueWriting);
@@ -228,19 +235,19 @@ export class CallProcess {
     return { head, pieces: pickles.flat() };
   }
 
-  /** Lets it free the arrays that it holds, which it must before another call. */
+  /** Frees the arrays that Python holds. This must happen before the next call. */
   release(): void {
     this.#placeholders = [...(this.held?.buffers ?? [])];
     this.held?.release();
     this.held = undefined;
   }
 
-  /** Lets it end by itself. */
+  /** Closes the process's stdin, so that it exits. */
   close(): void {
     this.#child.end();
   }
 
-  /** The same, and waits for its end. */
+  /** Closes the process and waits for it to exit. */
   async exit(): Promise<void> {
     this.close();
     this.#child.keepAlive(true);
@@ -275,7 +282,7 @@ export class CallProcess {
       frames.push(frame);
     }
     if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
-    // What it printed before it answered comes through another pipe. That may have been polled just before.
+    // Printed output arrives on another pipe. Wait up to two turns, as that pipe may have just been polled.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
     if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };
@@ -283,10 +290,10 @@ export class CallProcess {
     return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
   }
 
-  /** Reused, because even untouched memory makes the garbage collector run when it is allocated. */
+  /** Returns a placeholder for a held array. Reuses old ones, because allocations trigger garbage collection. */
   #placeholder(bytes: number): Uint8Array {
     const at = this.#placeholders.findIndex(({ byteLength }) => byteLength === bytes);
-    // Not filled with zeros, which could make the system provide its pages.
+    // Do not zero the buffer, which could make the OS commit its pages.
     if (at < 0) return Buffer.allocUnsafeSlow(bytes);
     return Buffer.from(this.#placeholders.splice(at, 1)[0] as ArrayBufferLike);
   }

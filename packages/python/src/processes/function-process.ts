@@ -1,13 +1,12 @@
-// The process beside a scheduler that runs what Python programs send there as functions. Unlike the
-// one that unfolds graphs it lives as long as the scheduler: what a function has started is in it.
-// Which Python it is, its user decides.
+// Controls the Python process that runs functions sent with `run_on_scheduler`. Unlike the helper that
+// unfolds graphs, it lives as long as the scheduler, because functions may leave state in it.
 import { decodeMessage, encodeMessage, type WireValue } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
 import { PythonError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
-/** What a process says of itself once it can run functions. */
+/** The versions that the process reports when it is ready. */
 export interface FunctionPython {
   /** Release of dask. */
   readonly dask: string;
@@ -18,10 +17,10 @@ export interface FunctionPython {
 export interface FunctionProcessOptions {
   /** A path, or a command of the PATH. */
   readonly executable: string;
-  /** Of the scheduler beside which it runs, for functions that ask. */
+  /** The scheduler's address, which functions can read, like its `id`. */
   readonly address: string;
   readonly id: string;
-  /** A function has made the process answer requests of these names, too. */
+  /** Called with the names of the request handlers that a function has registered. */
   readonly onHandlers: (ops: readonly string[]) => void;
 }
 
@@ -29,7 +28,7 @@ const text = new TextDecoder();
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /**
- * A running process; over once it has ended.
+ * A running function process. It is not restarted after it exits.
  *
  * @example
  * ```ts
@@ -39,10 +38,10 @@ const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
  * ```
  */
 export class FunctionProcess {
-  /** Resolves once it can run functions; rejects if it never will. */
+  /** Resolves when the process can run functions, and rejects if it fails to start. */
   readonly ready: Promise<FunctionPython>;
   readonly #end = deferred();
-  /** Resolves when it has ended or is about to. */
+  /** Resolves when the process has exited or been asked to. */
   readonly ended = this.#end.promise;
   readonly #child: PythonChild;
   readonly #waiting = new Map<string, Deferred<readonly Uint8Array[]>>();
@@ -63,7 +62,7 @@ export class FunctionProcess {
       this.#child.kill();
       this.#over("did not start in time");
     }, pythonLimits.helperStartMs);
-    // Its first words answer nothing that was asked.
+    // The greeting has an empty request id.
     this.ready = this.#answerTo("")
       .then((pieces) => this.#readHello(pieces))
       .finally(() => clearTimeout(timer));
@@ -72,10 +71,10 @@ export class FunctionProcess {
   }
 
   /**
-   * The reply to one of dask's messages, however long its function takes.
+   * Sends a Dask message and returns the reply, without a timeout.
    *
-   * @param message - `run_function`, or what a function has brought a handler for
-   * @param files - modules to import first, unless that was done
+   * @param message - `run_function`, or a request for a handler that a function has registered
+   * @param files - modules to import first, unless they are already imported
    * @throws PythonError if the process ends meanwhile
    */
   async ask(message: object, files: readonly string[] = []): Promise<WireValue> {
@@ -87,7 +86,7 @@ export class FunctionProcess {
     return decodeMessage(await answer);
   }
 
-  /** Lets it end, with all that functions have started in it. */
+  /** Stops the process, including anything that functions have started in it. */
   stop(): void {
     this.#child.end();
     this.#over("was stopped");

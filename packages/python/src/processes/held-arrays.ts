@@ -1,12 +1,12 @@
-// The large arrays of a result that are still in the Python process; held.py is the other side. In the
-// value each has memory that nobody has written to, which costs nothing. Knows no format of files.
+// Gives access to a result's large arrays while they stay in the Python process (held.py). In the
+// JavaScript value, each is represented by an untouched placeholder buffer, which uses no physical memory.
 import { resolve } from "node:path";
 
 /** The requests that a process takes while it holds arrays. */
 export interface HoldingProcess {
-  /** Resolves to its answer. */
+  /** Sends a request and returns the answer. */
   ask(request: object): Promise<unknown>;
-  /** Its answers are read into this memory. */
+  /** Sends a request and reads the answers into the given buffers. */
   askInto(request: object, memory: readonly Uint8Array[]): Promise<void>;
   tell(request: object): void;
 }
@@ -23,8 +23,8 @@ interface WriteAnswer {
 }
 
 /**
- * Until {@link HeldArrays.fetch} has resolved, the elements of these arrays must not be read. The process
- * makes no other call before that or {@link HeldArrays.release}.
+ * The arrays of one result that Python still holds. Do not read their elements until
+ * {@link HeldArrays.fetch} has resolved. The process runs no other call until they are fetched or released.
  *
  * @example
  * ```ts
@@ -34,16 +34,16 @@ interface WriteAnswer {
  */
 export class HeldArrays {
   readonly #process: HoldingProcess;
-  /** The number by which Python knows each. */
+  /** Maps each placeholder to the array's index in Python. */
   readonly #numbers: Map<ArrayBufferLike, number>;
 
-  /** @param memory - stands for the arrays; each is a whole buffer */
+  /** @param memory - the placeholders, each of which spans a whole buffer */
   constructor(process: HoldingProcess, memory: readonly Uint8Array[]) {
     this.#process = process;
     this.#numbers = new Map(memory.map(({ buffer }, k) => [buffer, k]));
   }
 
-  /** The memory that stands for what is still held. */
+  /** The placeholders of the arrays that are still held. */
   get buffers(): readonly ArrayBufferLike[] {
     return [...this.#numbers.keys()];
   }
@@ -53,10 +53,10 @@ export class HeldArrays {
   }
 
   /**
-   * Has Python give an empty file its size, write into it, and close it.
+   * Asks Python to resize an empty file and write parts of the arrays into it.
    *
-   * @returns the CRC-32 of each part; undefined if Python cannot open or resize the file
-   * @throws PythonCrashError; an error with the `code` of the system if writing fails
+   * @returns the CRC-32 of each part, or undefined if Python cannot open or resize the file
+   * @throws PythonCrashError; an error with the system's `code` if writing fails
    */
   async write(
     path: string,
@@ -75,7 +75,7 @@ export class HeldArrays {
     return sums;
   }
 
-  /** Brings the elements here, after which nothing is held. @throws PythonCrashError */
+  /** Copies the arrays into their placeholders, and frees them in Python. @throws PythonCrashError */
   async fetch(): Promise<void> {
     const memory = this.buffers.map((buffer) => new Uint8Array(buffer));
     if (memory.length === 0) return;

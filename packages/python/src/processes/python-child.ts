@@ -1,6 +1,5 @@
-// A Python process beside a scheduler or worker that runs one of our programs, and how both speak: each request
-// and each answer is a length, then pieces of bytes joined as in wire.py. Must not know what they mean,
-// nor when a process is started and what follows from its end.
+// Spawns one of acme's Python programs and exchanges messages with it. Each request and answer is a length
+// followed by a list of byte strings ("pieces"), in the format of wire.py.
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
@@ -13,16 +12,16 @@ interface ChildOptions {
   readonly executable: string;
   readonly role: PythonRole;
   readonly env?: NodeJS.ProcessEnv | undefined;
-  /** It runs a user's function in this folder, and leads a process group of its own unless it is attached. */
+  /** Set for a process that runs user code: it starts in `cwd` and, unless attached, in its own process group. */
   readonly group?: { readonly cwd: string } | undefined;
-  /** It shares our terminal, and gets our standard input and output as descriptors 3 and 4. */
+  /** Whether the child shares the terminal. It then gets this process's stdin and stdout as fds 3 and 4. */
   readonly isAttached?: boolean | undefined;
   readonly onAnswer: (answer: Uint8Array) => void;
-  /** Memory for the answer that begins, if that is not to be new. */
+  /** Returns a buffer for the next answer, or undefined to allocate one. */
   readonly memoryFor?: (() => Uint8Array | undefined) | undefined;
-  /** It cannot be started, has ended, or says what makes no sense; maybe more than once. */
+  /** Called when the child fails to start, exits or sends malformed data. May be called more than once. */
   readonly onEnd: (why: string) => void;
-  /** What it writes to standard error; without this it is shown where the scheduler was started. */
+  /** Receives the child's stderr, which is otherwise inherited. */
   readonly onSaid?: ((bytes: Buffer) => void) | undefined;
 }
 
@@ -51,7 +50,7 @@ export class PythonChild {
     this.#child.stderr?.on("data", (bytes: Buffer) => onSaid?.(bytes));
     this.#child.stdin.on("error", () => {});
     this.#child.on("error", ({ message }) => onEnd(`cannot be started: ${message}`));
-    // Others of its group may keep its streams open.
+    // Do not wait for "close" with user code, whose subprocesses may keep the streams open.
     const ending = group === undefined ? "close" : "exit";
     this.#child.on(ending, (code, signal) => onEnd(`has ended (${signal ?? code})`));
   }
@@ -60,10 +59,10 @@ export class PythonChild {
     return this.#child.pid;
   }
 
-  /** False: this process may end although that one runs. */
+  /** Sets whether the child keeps this process alive. */
   keepAlive(keeps: boolean): void {
     const { stdin, stdout, stderr } = this.#child;
-    // Node has sockets there.
+    // Node implements these pipes as sockets.
     for (const handle of [this.#child, ...([stdin, stdout, stderr] as (Socket | null)[])]) {
       handle?.[keeps ? "ref" : "unref"]();
     }
@@ -80,7 +79,7 @@ export class PythonChild {
     this.#child.stdin.uncork();
   }
 
-  /** Says that there are no more requests. */
+  /** Closes the child's stdin, to signal that there are no more requests. */
   end(): void {
     this.#child.stdin.end();
   }
@@ -90,7 +89,7 @@ export class PythonChild {
   }
 }
 
-/** Cuts what a process writes into answers; copies each once into memory of its own. */
+/** Splits a byte stream into answers, copying each once into its own buffer. */
 export class AnswerReader {
   readonly #onAnswer: (answer: Uint8Array) => void;
   readonly #memoryFor: ChildOptions["memoryFor"];
@@ -104,7 +103,7 @@ export class AnswerReader {
     this.#onAnswer = onAnswer;
   }
 
-  /** @throws PythonError if what comes cannot be an answer */
+  /** @throws PythonError if an answer has an invalid length */
   push(bytes: Uint8Array): void {
     let at = 0;
     while (at < bytes.byteLength) {
@@ -144,13 +143,13 @@ export class AnswerReader {
   }
 }
 
-/** Bytes of the head of so many pieces: their number, then their lengths. */
+/** The size of the header, which holds the number of pieces and their lengths. */
 const headBytes = (count: number): number => 4 + 8 * count;
 
 /**
- * Takes joined pieces apart, without copying.
+ * Splits a message into its pieces, without copying.
  *
- * @throws PythonError if the bytes are no joined pieces
+ * @throws PythonError if the message is malformed
  */
 export function splitPieces(bytes: Uint8Array): Uint8Array[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -169,7 +168,7 @@ export function splitPieces(bytes: Uint8Array): Uint8Array[] {
   return pieces;
 }
 
-/** The head that makes pieces one when they are written after it. */
+/** Returns the header to write before the pieces. */
 export function headOfPieces(pieces: readonly Uint8Array[]): Uint8Array {
   const head = new Uint8Array(headBytes(pieces.length));
   const view = new DataView(head.buffer);

@@ -1,6 +1,5 @@
-// The process beside the scheduler that unfolds graphs: answers questions one after another, starts when
-// first asked, starts again after it died, and is given up for a while when it dies all the time. Knows
-// neither graphs nor workers.
+// Manages the scheduler's Python helper process, which unfolds graphs one request at a time. The helper
+// starts on first use and is restarted if it dies, with a pause if it keeps dying.
 import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
@@ -9,7 +8,7 @@ import type { UnfoldQuestion } from "../graphs/unfold-question.js";
 import { pythonLimits } from "../limits.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
-/** Versions of what a Python process runs, by package. */
+/** The package versions of a Python process. */
 type PythonVersions = ReadonlyMap<string, string>;
 
 /**
@@ -26,42 +25,42 @@ export class PythonHelper {
   readonly executable: string;
   readonly #importFrom: () => readonly string[];
   #process: PythonProcess | undefined;
-  /** When its latest processes ended badly. */
+  /** The start times of recent processes, except those stopped on purpose. Used to count crashes. */
   #deathsMs: number[] = [];
   #isClosed = false;
   #isStale = false;
-  /** Why there is none, and until when nobody tries again. */
+  /** The last startup error, and when to try again. */
   #refused: { readonly error: PythonError; readonly untilMs: number } | undefined;
 
   /**
-   * @param executable - a path, or a command of the PATH
-   * @param importFrom - folders and archives that it can import from, besides its own
+   * @param executable - a path, or a command on the PATH
+   * @param importFrom - returns extra folders and archives for Python's import path
    */
   constructor(executable: string, importFrom: () => readonly string[] = () => []) {
     this.executable = executable;
     this.#importFrom = importFrom;
   }
 
-  /** What it can import has changed: the next question that finds it idle starts it anew. */
+  /** Marks the importable files as changed. The process restarts at the next request that finds it idle. */
   renew(): void {
     this.#isStale = true;
   }
 
   /**
-   * What the process runs; starts it if there is none.
+   * Returns the process's package versions, starting it if necessary.
    *
-   * @throws PythonError if it cannot be started, or cannot import dask
+   * @throws PythonError if it cannot be started, or cannot import Dask
    */
   async versions(): Promise<PythonVersions> {
     return this.#running().ready;
   }
 
   /**
-   * One answer, after those asked for before.
+   * Sends a request and returns its answer. Requests are answered in order.
    *
-   * @param signal - nobody wants the answer any more: a process that is at nothing else is ended
-   * @throws PythonError if the process ended or took too long; asking again starts another, which
-   *   knows nothing of graphs that were begun
+   * @param signal - when aborted, kills the process if this is its only request
+   * @throws PythonError if the process exits or times out. The next request starts a new process, which
+   *   cannot continue partly unfolded graphs
    */
   async ask(question: UnfoldQuestion, signal?: AbortSignal): Promise<Uint8Array> {
     const helper = this.#running();
@@ -84,7 +83,7 @@ export class PythonHelper {
     this.#process?.stop();
   }
 
-  /** Which is no death. */
+  /** Stops the process without counting this as a crash. */
   #stop(running: PythonProcess): void {
     running.stop();
     this.#deathsMs.pop();
@@ -119,9 +118,9 @@ export class PythonHelper {
   }
 }
 
-/** A running process; over once it has ended or was told to. */
+/** A single helper process. It cannot be used after it has exited or been stopped. */
 export class PythonProcess {
-  /** Resolves once it can answer; rejects if it never will. */
+  /** Resolves when the process is ready, and rejects if it fails to start. */
   readonly ready: Promise<PythonVersions>;
   readonly #executable: string;
   readonly #child: PythonChild;
@@ -129,7 +128,7 @@ export class PythonProcess {
   #said = "";
   #isOver = false;
 
-  /** @param importFrom - folders and archives that it can import from, besides its own */
+  /** @param importFrom - extra folders and archives for Python's import path */
   constructor(executable: string, importFrom: readonly string[] = []) {
     this.#executable = executable;
     this.#child = new PythonChild({
@@ -150,12 +149,12 @@ export class PythonProcess {
     return this.#isOver;
   }
 
-  /** That wait for their answers. */
+  /** The number of unanswered requests. */
   get questions(): number {
     return this.#waiting.length;
   }
 
-  /** Asks after all that was asked before. @throws PythonError if the process ends over it */
+  /** Queues a request. @throws PythonError if the process ends before answering */
   ask(question: UnfoldQuestion): Promise<Uint8Array> {
     const { frames, ...about } = { frames: [], ...question };
     const answer = this.#next(pythonLimits.helperAnswerMs);
@@ -163,7 +162,7 @@ export class PythonProcess {
     return answer;
   }
 
-  /** Ends it at once; whoever waits is told. */
+  /** Kills the process and rejects the pending requests. */
   stop(): void {
     this.#child.kill();
     this.#over("was stopped");
@@ -194,7 +193,7 @@ export class PythonProcess {
   }
 }
 
-/** An empty entry, as `$PYTHONPATH:/more` often leaves one, would be the working directory. */
+/** Builds PYTHONPATH. Drops empty entries, as in `:/more`, which would add the working directory. */
 function pathOf(importFrom: readonly string[]): string {
   const given = (process.env.PYTHONPATH ?? "").split(delimiter);
   return [...given.filter((folder) => folder !== ""), ...importFrom].join(delimiter);

@@ -1,6 +1,5 @@
-// Makes the value of a run spec: puts arguments together and calls the JavaScript functions in it.
-// Where inputs and functions come from is the caller's business; what each kind of value becomes is
-// decided by values/.
+// Evaluates a Dask run spec: assembles the arguments and calls its JavaScript functions. The caller
+// supplies dependencies and functions, and `values/` converts the values.
 import { type Pickled, Serialized, type TaskKey } from "@acme/protocol";
 import { RunSpecError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -10,13 +9,13 @@ import { PythonObject, ValueReader } from "../values/read-value.js";
 import { pythonNode } from "../values/write-value.js";
 import type { JsReference, Spec, SpecCall, SpecPlace } from "./run-spec.js";
 
-/** What a run spec needs from around it. */
+/** The callbacks needed to evaluate a run spec. */
 export interface SpecSurroundings {
   /** The value of another task. @throws if it is not there */
   input(key: TaskKey): unknown;
-  /** A function, loaded. */
+  /** Loads a function. */
   load(reference: JsReference): Promise<(...args: unknown[]) => unknown>;
-  /** A plain value. @throws if JavaScript has no form for it */
+  /** Converts a literal value. @throws if JavaScript cannot represent it */
   value(node: PickleNode, place: SpecPlace | null): unknown;
 }
 
@@ -37,7 +36,7 @@ export function evaluateSpec(spec: Spec, surroundings: SpecSurroundings): Promis
 
 class Evaluation {
   readonly #surroundings: SpecSurroundings;
-  /** The tasks of a fused one. */
+  /** The inner tasks of a fused task. */
   readonly #inner: ReadonlyMap<TaskKey, Spec>;
   readonly #begun = new Set<TaskKey>();
   readonly #made = new Map<TaskKey, unknown>();
@@ -75,7 +74,7 @@ class Evaluation {
     if (spec === undefined || (spec.type === "ref" && spec.key === key)) {
       return this.#surroundings.input(key);
     }
-    // Since one thing is made after the other, what has begun and not ended is on the way here.
+    // Evaluation is sequential, so reaching an unfinished task again means a cycle.
     if (this.#begun.has(key)) throw new RunSpecError(`task ${key} needs itself`);
     this.#begun.add(key);
     const value = await this.of(spec);
@@ -83,7 +82,7 @@ class Evaluation {
     return value;
   }
 
-  /** One after the other: functions of one task never run beside each other. */
+  /** Evaluates specs sequentially, so that a task's functions never run concurrently. */
   async #all(specs: readonly Spec[]): Promise<unknown[]> {
     const values: unknown[] = [];
     for (const spec of specs) values.push(await this.of(spec));
@@ -108,7 +107,7 @@ class Evaluation {
   }
 }
 
-/** A dict with names for keys is an object, as everywhere. */
+/** Converts a dict to an object if all its keys are strings, and otherwise to a Map. */
 function dictOf(pairs: readonly (readonly [unknown, unknown])[]): unknown {
   const isRecord = pairs.every(([key]) => typeof key === "string" && key !== "__proto__");
   return isRecord ? Object.fromEntries(pairs as [string, unknown][]) : new Map(pairs);
@@ -118,12 +117,11 @@ const writing = { convert: pythonNode, outOfBandBytes: pickleLimits.outOfBandByt
 const nothing = new Serialized({ serializer: "pickle", writeable: [] });
 
 /**
- * The value of one node of a run spec. What has no form in JavaScript becomes a handle that can be
- * passed on to Python, which takes it out of the run spec.
+ * Converts one node of a run spec to a value. Unconvertible parts become handles; when a handle is passed
+ * back to Python, Python extracts the object from the original run spec.
  *
- * @param node - what was read there
- * @param place - where it is
- * @param runSpec - the whole, as it came
+ * @param place - the node's location in the run spec
+ * @param runSpec - the original pickled run spec
  */
 export function readSpecValue(
   node: PickleNode,
@@ -134,7 +132,7 @@ export function readSpecValue(
   const reader = new ValueReader(nothing);
   const value = reader.read(node);
   if (!reader.foundHandle) return value;
-  // Written anew, the node would lack what Python does on the way and throws away again.
+  // Refer to the original pickle. Re-pickling the node would lose calls made only for their side effects.
   const whole = new PythonObject("dask._task_spec.GraphNode", runSpec, []);
   const { bytes, buffers } = writePickle(partOf(place, whole as never), writing);
   const writeable = buffers.map(() => true);

@@ -1,6 +1,5 @@
-// How dask describes a task: a pickled tree of its graph nodes, read into the shapes that a worker
-// puts together and calls. Nothing is imported, called or made into a value here. Corresponds to
-// the classes of dask's _task_spec.py.
+// Parses a run spec, Dask's pickled description of a task, into a tree that a worker can evaluate. The node
+// types correspond to the classes in Dask's _task_spec.py. Nothing is imported or called here.
 import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { RunSpecError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
@@ -14,9 +13,9 @@ export interface JsReference {
   readonly export: string;
 }
 
-/** The way from a run spec to a part of it, from its end: an attribute, then an item of it. */
+/** A location in a run spec, as a linked path: `of.attribute[item]`. */
 export interface SpecPlace {
-  /** Null: the run spec itself. */
+  /** The parent location, or null for the root. */
   readonly of: SpecPlace | null;
   readonly attribute: string;
   readonly item?: PickleNode;
@@ -24,14 +23,14 @@ export interface SpecPlace {
 
 /** One node of a run spec. */
 export type Spec =
-  /** Something that is there already. */
+  /** A literal value. */
   | { readonly type: "value"; readonly node: PickleNode; readonly place: SpecPlace | null }
   /** The value of another task. */
   | { readonly type: "ref"; readonly key: TaskKey }
   | { readonly type: "list" | "tuple" | "set"; readonly items: readonly Spec[] }
   | { readonly type: "dict"; readonly entries: readonly (readonly [Spec, Spec])[] }
   | SpecCall
-  /** Tasks that were fused into one: what is made under `output` is the value. */
+  /** Tasks that were fused into one. The result is that of the task `output`. */
   | {
       readonly type: "fused";
       readonly tasks: ReadonlyMap<TaskKey, Spec>;
@@ -47,17 +46,17 @@ export interface SpecCall {
   readonly kwargs: readonly (readonly [string, Spec])[];
 }
 
-/** What there is to know about a run spec before anything of it is made. */
+/** A parsed run spec, and the languages that it needs. */
 export interface RunSpec {
   readonly spec: Spec;
-  /** It calls at least one JavaScript function. */
+  /** Whether the task calls any JavaScript function. */
   readonly callsJs: boolean;
-  /** The first thing it calls that only Python can: `builtins.len`; undefined: nothing. */
+  /** The first Python function that the task calls, such as `builtins.len`, or undefined. */
   readonly callsPython: string | undefined;
 }
 
 const specModule = "dask._task_spec";
-/** Where the fields of a Task stand in its state: its slots in alphabetical order. */
+/** The indices of a Task's fields in its pickled state, which lists its slots alphabetically. */
 const taskState = { length: 9, args: 5, func: 6, kwargs: 8 };
 const containerState = { length: 11, args: 5 };
 const containers = { List: "list", Tuple: "tuple", Set: "set" } as const;
@@ -151,7 +150,7 @@ class SpecReader {
     return { type: "call", function: reference, args: this.#items(args, of, depth), kwargs };
   }
 
-  /** `_execute_subgraph(tasks, output, keys, *values)`: the values of other tasks under these keys. */
+  /** Parses `_execute_subgraph(tasks, output, keys, *values)`, where `values` are the inputs named by `keys`. */
   #fused(args: readonly PickleNode[], of: SpecPlace | null, depth: number): Spec {
     const [inner, output, keys, ...values] = args;
     if (!(inner instanceof Map) || output === undefined || !(keys instanceof PyTuple)) {
@@ -165,7 +164,7 @@ class SpecReader {
     }
     for (const [index, key] of keys.items.entries()) {
       const value = values[index];
-      // Outside it has the same name: the reference would be taken for itself.
+      // Skip references: they have the same key outside, and would look like self-references.
       const place: SpecPlace = { of, attribute: "args", item: index + 3 };
       const spec = value === undefined ? undefined : this.read(value, place, depth);
       if (spec !== undefined && spec.type !== "ref") tasks.set(keyOfNode(key), spec);
@@ -193,7 +192,7 @@ function fieldsOf(node: PyObject, layout: { readonly length: number; readonly ar
   return { args: args.items, state: fields as readonly PickleNode[] };
 }
 
-/** What to call a Python function in messages. */
+/** Returns a Python function's name for messages. */
 function nameOf(node: PickleNode): string {
   if (node instanceof PyGlobal) return `${node.module}.${node.name}`;
   if (!(node instanceof PyObject)) return "an object";
@@ -218,7 +217,7 @@ export function jsReferenceOf(node: PickleNode): JsReference | undefined {
   return args.length === 2 && args[0] === method ? parseJsReference(args[1]) : undefined;
 }
 
-/** The same reference, to be written for a Python program or another worker. */
+/** Encodes a reference as a pickle node; the inverse of {@link jsReferenceOf}. */
 export function jsCallable(reference: JsReference): PyObject {
   const text = `${reference.module}#${reference.export}`;
   return new PyObject("call", new PyGlobal("operator", "methodcaller"), [method, text]);
@@ -233,7 +232,7 @@ export function parseJsReference(text: unknown): JsReference | undefined {
   return module === "" || name === "" ? undefined : { module, export: name };
 }
 
-/** The key as Python wants it, to be written. */
+/** Converts a key to a pickle node. */
 export function keyNode(key: WireKey): PickleNode {
   if (Array.isArray(key)) return new PyTuple((key as readonly WireKey[]).map(keyNode));
   if (key instanceof Uint8Array) return Buffer.from(key);

@@ -1,6 +1,6 @@
-// Writes run specs of calls as unmodified Python workers want them: pickles of dask's Task. Calls of
-// one function share a head and a tail, between which each call has a few bytes of its own, so that
-// whoever has the parts can put a pickle together without knowing one.
+// Writes calls as pickles of Dask's `Task`, for unmodified Python workers. Calls of one function share a
+// head and a tail, with a few bytes per call in between. The scheduler can thus build each pickle by
+// concatenation, without parsing it.
 import { createHash } from "node:crypto";
 import { LimitError, type TaskKey, wireKey } from "@acme/protocol";
 import { pickleLimits } from "../limits.js";
@@ -21,7 +21,7 @@ import { jsReferenceOf, keyNode } from "./run-spec.js";
 
 const specs = "dask._task_spec";
 
-/** Tells the key of a value that stands for another task's result; else undefined. */
+/** Returns the key if the value refers to another task's result, and otherwise undefined. */
 export type ReferenceOf = (value: object) => string | undefined;
 
 /** Keyword arguments for a Python function; created by `kwargs()`. */
@@ -37,8 +37,8 @@ export class KeywordArguments {
 /** Calls of one function. */
 export interface PythonCalls {
   /**
-   * What is called: the key of a task that gives it, a global that is imported when the task runs,
-   * or what a pickle says of it.
+   * The function: the key of a task that returns it, a global to import when the task runs, or any other
+   * pickle node.
    */
   readonly target: PickleNode;
   /** Arguments that all calls share, after their own. */
@@ -47,7 +47,7 @@ export interface PythonCalls {
   readonly keywords: Readonly<Record<string, unknown>>;
 }
 
-/** What is written of one call, or of all: memory, and the keys of other tasks that are in it. */
+/** The frames of a call or template, and the keys of the tasks that it refers to. */
 export interface WrittenCall {
   readonly frames: readonly Uint8Array[];
   readonly refs: readonly string[];
@@ -55,7 +55,7 @@ export interface WrittenCall {
 
 /** Writes many calls of one function. */
 export class CallWriter {
-  /** What all calls share: head, tail, and large memory. */
+  /** The part that all calls share: head, tail and large buffers. */
   readonly template: WrittenCall & { readonly id: string };
   readonly #writer = new PickleWriter(valueWriting);
   readonly #refOf: ReferenceOf;
@@ -63,7 +63,7 @@ export class CallWriter {
   readonly #shared: readonly unknown[];
   readonly #keywords: ReadonlyMap<string, unknown>;
   readonly #isForNode: boolean;
-  /** Once per array, so that its memory is written once. */
+  /** Caches each array's node, so that its data is written only once. */
   readonly #arrays = new WeakMap<object, PickleNode>();
   #refs = new Set<string>();
 
@@ -107,7 +107,7 @@ export class CallWriter {
   #writeTemplate(): WrittenCall & { id: string } {
     const writer = this.#writer;
     writer.begin();
-    // Written once and put aside: items name what is remembered.
+    // Write and pop the shared objects, so that each call can refer to them through the memo.
     const common = [this.#target, apply, ...this.#shared, ...this.#keywords.values()];
     for (const node of common) {
       if (typeof node !== "object" || node === null || node instanceof KeywordArguments) continue;
@@ -142,7 +142,7 @@ export class CallWriter {
     return new Map(given.map(([key, value]) => [key, this.#argument(value, 0)]));
   }
 
-  /** The value itself, unless there is a reference inside: then dask's node for it. */
+  /** Wraps a value in Dask's graph nodes if it contains references, and otherwise returns it unchanged. */
   #argument(value: unknown, depth: number): unknown {
     if (typeof value !== "object" || value === null) return value;
     if (depth > pickleLimits.depth) throw new LimitError("depth", depth, pickleLimits.depth);
@@ -169,7 +169,7 @@ export class CallWriter {
     return this.#container("Dict", value, items);
   }
 
-  /** An array for Python; undefined if it is something else, or for a function in JavaScript. */
+  /** Returns a task that builds a NumPy array. Undefined for other values, or for a JavaScript function. */
   #array(value: object): PickleNode | undefined {
     if (this.#isForNode || Buffer.isBuffer(value)) return undefined;
     const known = this.#arrays.get(value);
@@ -191,8 +191,8 @@ const taskClass = pyGlobal(specs, "Task");
 const tail = Uint8Array.of(opcodes.TUPLE, opcodes.REDUCE, opcodes.STOP);
 
 /**
- * A call that is made when the task runs. What fails while a worker reads its messages, such as an
- * import, ends the worker.
+ * Defers a call until the task runs. An error during unpickling, such as a failed import, would kill the
+ * Dask worker.
  */
 const later = (module: string, name: string, ...args: readonly PickleNode[]): PyObject =>
   new PyObject("call", taskClass, [null, pyGlobal(module, name), ...args]);
@@ -200,8 +200,8 @@ const later = (module: string, name: string, ...args: readonly PickleNode[]): Py
 const ndarray = later("pkgutil", "resolve_name", "numpy:ndarray");
 
 /**
- * An array that is made when the task runs: without NumPy the task fails, not the worker. A scheduler
- * in Python can pass on what is a PickleBuffer, and need not have NumPy either.
+ * Builds an array when the task runs, so that a missing NumPy fails the task rather than the worker. Using
+ * a PickleBuffer lets Dask's scheduler forward the data without NumPy too.
  */
 function arrayTask({ args }: PyObject): PyObject {
   const parts = args.map((part) =>

@@ -1,13 +1,12 @@
-// Arrays and scalars of NumPy, from the notes that a pickle has of them: which typed array carries
-// which dtype, and what 1-dimensional and other arrays are here. What has no form here is left to
-// the caller as undefined.
+// Converts pickled NumPy arrays and scalars to JavaScript. One-dimensional numeric arrays become typed
+// arrays, and others a `PythonArray`. The functions return undefined for unsupported dtypes and layouts.
 
 import { broadcastBytesMax, LimitError, WireFormatError } from "@acme/protocol";
 import { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "@acme/runtime/values";
 import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyGlobal, PyObject, PyTuple } from "../pickle/nodes.js";
 
-/** Elements of an array, as typed arrays have them. */
+/** The typed arrays that can hold an array's elements. */
 export type ArrayData =
   | Float64Array
   | Float32Array
@@ -38,7 +37,7 @@ interface Kind {
   readonly of: new (buffer: ArrayBuffer, offset: number, length: number) => ArrayData;
   /** Entries of the typed array per element. */
   readonly entries: 1 | 2;
-  /** A typed array alone says all of it. */
+  /** Whether the typed array's class identifies the dtype by itself. */
   readonly isAlone: boolean;
 }
 
@@ -64,14 +63,14 @@ interface ArrayMemory {
   /** Such as `"<f8"`. */
   readonly dtype: string;
   readonly shape: readonly number[];
-  /** Distance of neighbours per dimension, in elements. */
+  /** The stride of each dimension, in elements. */
   readonly strides: readonly number[];
   readonly bytes: Uint8Array;
 }
 
 /**
- * An array; undefined if its dtype or layout has no form here. Numbers in C or Fortran order are a
- * view of their memory where that is aligned; all others are copied into C order.
+ * Converts an array, or returns undefined if its dtype or layout is unsupported. Aligned numeric data in C
+ * or Fortran order is not copied; other layouts are copied into C order.
  *
  * @throws WireFormatError if the shape does not fit the memory; LimitError
  */
@@ -117,7 +116,7 @@ function inCOrder(memory: ArrayMemory): Uint8Array {
   return copyInCOrder(bytes, itemBytes, memory);
 }
 
-/** The dtype of a name such as `"complex128"` or `"<f8"` in NumPy's short form; else undefined. */
+/** Returns a dtype's short form, such as `"<c16"` for `"complex128"`, or undefined if it is unsupported. */
 export function shortDtype(name: string): string | undefined {
   const short = name.replace(/^[<=|]/, "");
   if (kinds[short] !== undefined) return withOrder(short);
@@ -142,7 +141,7 @@ function aligned(bytes: Uint8Array, entryBytes: number): Uint8Array {
   return bytes.byteOffset % entryBytes === 0 ? bytes : new Uint8Array(bytes);
 }
 
-/** Shorter texts are filled up with zeros. */
+/** Decodes a string array, removing the NUL padding. */
 function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
   const width = itemBytesOf(dtype) / 4;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -158,7 +157,7 @@ function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
   });
 }
 
-/** Text as NumPy keeps it: the opposite of {@link textsIn}. */
+/** Encodes strings in NumPy's layout; the inverse of {@link textsIn}. */
 export function textMemory(texts: readonly string[]): { data: Uint32Array; dtype: string } {
   const codes = texts.map((text) => Array.from(text, (sign) => sign.codePointAt(0) as number));
   const width = codes.reduce((most, { length }) => Math.max(most, length), 1);
@@ -167,7 +166,7 @@ export function textMemory(texts: readonly string[]): { data: Uint32Array; dtype
   return { data, dtype: `<U${width}` };
 }
 
-/** An array of Dask's own serializer, by the fields of its header. */
+/** Reads an array written by Dask's own serializer, given its header fields. */
 export function arrayFromHeader(
   fields: ReadonlyMap<unknown, unknown>,
   bytes: Uint8Array,
@@ -177,7 +176,7 @@ export function arrayFromHeader(
   if (!Array.isArray(described) || !Array.isArray(inBytes) || shape === undefined) return undefined;
   const [isCustom, dtype] = described;
   if (isCustom !== 0 || typeof dtype !== "string") return undefined;
-  // An axis without neighbours may have any stride, also a negative one.
+  // Ignore the stride of an axis of length 1, which may be arbitrary or even negative.
   const isUsed = (axis: number) => shape[axis] !== 1 && bytes.byteLength > 0;
   const strides = inBytes.map((stride, axis) => (isUsed(axis) ? stride / itemBytesOf(dtype) : 0));
   return arrayOf({ dtype, shape, strides, bytes });
@@ -241,13 +240,13 @@ export function numpyScalar({ args }: PyObject): unknown {
   return name === "str" ? data[0] : undefined;
 }
 
-/** A whole number of 64 bits as a number where that is exact. */
+/** Converts a 64-bit integer to a number if no precision is lost. */
 function exactNumber(value: number | bigint): number | bigint {
   const number = Number(value);
   return typeof value === "bigint" && !Number.isSafeInteger(number) ? value : number;
 }
 
-/** Such as `"<f8"`; undefined for records, dates and objects. */
+/** Returns a pickled dtype's short form, such as `"<f8"`, or undefined if the node is not recognized. */
 function dtypeName(node: PickleNode | undefined): string | undefined {
   if (!(node instanceof PyObject) || !node.isMadeBy("numpy", "dtype")) return undefined;
   const [name] = node.args;
@@ -256,14 +255,14 @@ function dtypeName(node: PickleNode | undefined): string | undefined {
   return typeof name === "string" && /^[a-zA-Z]\d+$/.test(name) ? `${order}${name}` : undefined;
 }
 
-/** A length for each dimension. */
+/** Reads a shape, or returns undefined if the node is not a valid one. */
 function lengthsIn(node: unknown): number[] | undefined {
   const items = node instanceof PyTuple ? node.items : node;
   const isShape = Array.isArray(items) && items.length <= pickleLimits.dimensions;
   return isShape && items.every(isLength) ? items : undefined;
 }
 
-/** Bytes, also as protocol 2 writes them: text of which each character is one. */
+/** Reads bytes, including protocol 2's encoding of them as Latin-1 text. */
 export function bytesOf(node: PickleNode | undefined): Uint8Array | undefined {
   if (node instanceof Uint8Array) return node;
   if (!(node instanceof PyObject)) return undefined;

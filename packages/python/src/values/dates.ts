@@ -1,15 +1,12 @@
-// Points in time: `datetime` with or without a fixed offset, and `date`. What Date cannot say is lost
-// or refused: microseconds are cut off, zones by name are left to the caller.
+// Converts between `Date` and Python's `datetime` and `date`. Microseconds are truncated to milliseconds,
+// and only fixed-offset time zones are supported.
 import { PythonValueError } from "../errors.js";
 import { type PickleNode, PyObject, pyCall } from "../pickle/nodes.js";
 import { bytesOf } from "./arrays.js";
 
 const dayMs = 86_400_000;
 
-/**
- * The instant of a pickled `datetime.datetime`; one without zone is read as UTC. Undefined if its
- * zone has no form here.
- */
+/** Reads a pickled `datetime`, treating a naive one as UTC. Returns undefined for an unsupported zone. */
 export function readDatetime({ args }: PyObject): Date | undefined {
   const bytes = bytesOf(args[0]);
   if (bytes?.length !== 10) return undefined;
@@ -17,7 +14,7 @@ export function readDatetime({ args }: PyObject): Date | undefined {
   if (offsetMs === undefined) return undefined;
   const [y1, y2, month, day, hours, minutes, seconds, u1, u2, u3] = bytes as unknown as number[];
   const ms = Math.floor(((u1! << 16) | (u2! << 8) | u3!) / 1000);
-  // The highest bit of the month says which of two equal wall times it is.
+  // The month's highest bit is the `fold` flag.
   const date = utc((y1! << 8) | y2!, (month! & 0x7f) - 1, day!);
   date.setUTCHours(hours!, minutes!, seconds!, ms);
   return new Date(date.getTime() - offsetMs);
@@ -48,7 +45,7 @@ export function writeDate(date: Date): PickleNode {
   return pyCall("datetime", "datetime", bytes, utcZone);
 }
 
-/** Date.UTC takes the years below 100 for those of the last century. */
+/** Like `Date.UTC`, but without mapping the years 0 to 99 to the 1900s. */
 function utc(year: number, month: number, day: number): Date {
   const date = new Date(0);
   date.setUTCFullYear(year, month, day);

@@ -1,6 +1,5 @@
-// Exceptions between Python and JavaScript: those of Python as errors here, read from what tblib
-// makes of exceptions that travel, and what JavaScript or a scheduler without Python has to say as
-// pickles that any Python raises. Nothing of a pickle is called.
+// Converts exceptions between Python and JavaScript. Reads pickled Python exceptions, including tblib's
+// tracebacks, without executing them, and pickles JavaScript and scheduler errors for Python to raise.
 import { encodeBytes, type PayloadHeader, RemoteError, type Serialized } from "@acme/protocol";
 import {
   type PickleNode,
@@ -13,7 +12,7 @@ import {
 } from "../pickle/nodes.js";
 import { writePickle } from "../pickle/write-pickle.js";
 
-/** The end of what a call wrote, and the beginning if that is to be shown. */
+/** The end of a call's printed output, and the part of its beginning to display. */
 interface CallOutput {
   readonly tail: string;
   readonly shown: string;
@@ -26,12 +25,12 @@ export interface ExceptionFacts {
   /** Name of its class. */
   readonly name: string;
   readonly args: readonly unknown[];
-  /** `str(exception)`; default: as far as `args` tell. */
+  /** `str(exception)`. By default it is derived from `args`. */
   readonly message?: string | undefined;
   /** Lines of the traceback without heading; empty if there is none. */
   readonly traceback: string;
   readonly notes: readonly string[];
-  /** What the call wrote that raised it, if it was one of a map. */
+  /** The failed call's printed output, if the call belongs to a map. */
   readonly output?: CallOutput | undefined;
   readonly cause?: unknown;
 }
@@ -61,7 +60,7 @@ export class PythonException extends RemoteError {
     this.stack = parts.filter((part) => part !== "").join("\n");
   }
 
-  /** @internal What the call wrote that raised it, if it was one of a map. */
+  /** @internal The failed call's printed output, if the call belongs to a map. */
   get output(): CallOutput | undefined {
     return this.#facts.output;
   }
@@ -72,7 +71,7 @@ export class PythonException extends RemoteError {
   }
 }
 
-/** As `str(exception)`, for what has a form here. */
+/** Approximates Python's `str(exception)`. */
 function messageOf({ name, args }: ExceptionFacts): string {
   const [what, where] = args;
   if (syntaxErrors.has(name) && Array.isArray(where)) {
@@ -89,10 +88,10 @@ function messageOf({ name, args }: ExceptionFacts): string {
   return args.length === 0 ? "" : `(${args.map(quoted).join(", ")})`;
 }
 
-/** Those that have a place in a text. */
+/** The exceptions that carry a source location. */
 const syntaxErrors = new Set(["SyntaxError", "IndentationError", "TabError"]);
 
-/** Those that Python prints with number, reason and file. */
+/** The exceptions that Python prints with errno, reason and file name. */
 const osErrors = new Set([
   ...["OSError", "FileNotFoundError", "FileExistsError", "PermissionError", "IsADirectoryError"],
   ...["NotADirectoryError", "BlockingIOError", "ChildProcessError", "ConnectionError"],
@@ -104,7 +103,7 @@ function textOf(value: unknown): string {
   return typeof value === "string" ? value : quoted(value);
 }
 
-/** As `repr()` has it for plain values. */
+/** Approximates Python's `repr()` for plain values. */
 function quoted(value: unknown): string {
   if (value === null || value === undefined) return "None";
   if (typeof value === "string") return value.includes("'") ? JSON.stringify(value) : `'${value}'`;
@@ -130,7 +129,7 @@ type ReadNode = (node: PickleNode) => unknown;
 const frameLimit = 200;
 const causeLimit = 20;
 
-/** True for what a pickle would make an exception of. */
+/** Whether a node looks like a pickled exception. */
 export function isException(node: PyObject): boolean {
   const { maker } = node;
   if (maker === undefined) return false;
@@ -140,7 +139,7 @@ export function isException(node: PyObject): boolean {
   return isBuiltin && named.test(maker.name);
 }
 
-/** @param depth - how many causes led here */
+/** @param depth - the position in the chain of causes */
 export function readException(node: PyObject, read: ReadNode, depth = 0): PythonException {
   const parts = partsOf(node);
   const [module, name] = className(parts.cls);
@@ -161,7 +160,7 @@ export function readException(node: PyObject, read: ReadNode, depth = 0): Python
   });
 }
 
-/** How the program `calls` says what a call wrote. */
+/** The prefix of the exception note in which calls.py attaches a call's output. */
 const outputMark = "acme output: ";
 
 function outputIn(note: string): CallOutput | undefined {
@@ -169,12 +168,12 @@ function outputIn(note: string): CallOutput | undefined {
     const [tail, shown] = JSON.parse(note.slice(outputMark.length));
     return { tail: String(tail), shown: String(shown) };
   } catch {
-    // Somebody else's note.
+    // The note has the prefix but was not written by acme.
     return undefined;
   }
 }
 
-/** As tblib writes an exception, or as its class was simply called. */
+/** Extracts an exception's parts from tblib's format, or from a plain constructor call. */
 function partsOf(
   node: PyObject,
 ): Partial<Record<"cls" | "args" | "cause" | "traceback" | "notes", PickleNode | undefined>> {
@@ -188,7 +187,7 @@ function partsOf(
   return { cls, args, cause: cause ?? context, traceback, notes };
 }
 
-/** A class by name, or one that cloudpickle carries along. */
+/** Returns the name of a class that was pickled by reference, or by value with cloudpickle. */
 function className(cls: PickleNode | undefined): [module: string, name: string] {
   if (cls instanceof PyGlobal) return [cls.module, cls.name];
   if (!(cls instanceof PyObject)) return ["", "Exception"];
@@ -197,7 +196,7 @@ function className(cls: PickleNode | undefined): [module: string, name: string] 
   return [typeof module === "string" ? module : "", typeof name === "string" ? name : "Exception"];
 }
 
-/** The traceback of a pickled one, line by line without the source; empty if there is none. */
+/** Formats a pickled traceback without source lines. Returns "" if there is none. */
 export function tracebackText(node: PickleNode | undefined): string {
   const lines: string[] = [];
   let next = node;
@@ -243,7 +242,7 @@ export function jsException(thrown: unknown): Serialized {
   return encodeBytes(pickledJsError(textsOf(thrown)));
 }
 
-/** What is known of something thrown, as texts. */
+/** The parts of a thrown value, as strings. */
 interface JsErrorTexts {
   readonly name: string;
   readonly message: string;
@@ -264,7 +263,7 @@ function pickledJsError({ name, message, stack }: JsErrorTexts): Uint8Array {
   return writePickle(exception).bytes;
 }
 
-/** Getters may be in the way: an exception has to come of it all the same. */
+/** Extracts the strings from a thrown value. Never throws, even if a getter does. */
 function textsOf(thrown: unknown): JsErrorTexts {
   try {
     if (!(thrown instanceof Error)) return { name: "", message: String(thrown), stack: "" };
@@ -301,7 +300,7 @@ export function pickledException(
   return writePickle(pyCall(module, name, ...args)).bytes;
 }
 
-/** The same as dask puts it into `task-erred` and error replies: serialized bytes of a pickle. */
+/** Like {@link pickledException}, but wrapped as the payload of `task-erred` or an error reply. */
 export function exceptionPayload(
   module: string,
   name: string,
@@ -311,9 +310,9 @@ export function exceptionPayload(
 }
 
 /**
- * A pickled exception for an error of the scheduler's own.
+ * Pickles one of the scheduler's own errors as the matching Dask exception.
  *
- * @param fields - `code` and `message`, and what else the error tells
+ * @param fields - `code`, `message` and any details of the error
  * @example
  * ```ts
  * const pickle = pythonException(new Map([["message", "No Python worker is connected."]]));
@@ -341,13 +340,13 @@ export function pythonException(fields: PayloadHeader): Uint8Array {
   }
 }
 
-/** An error that is known as JavaScript prints it. */
+/** Parses an error of the form `Name: message`. */
 function textsOfPrinted(printed: string, stack: string): JsErrorTexts {
   const [, name = "", message = printed] = /^([\w$]+): (.*)$/s.exec(printed) ?? [];
   return { name, message, stack };
 }
 
-/** dask tells tasks that nobody may run from those that wait for any worker at all. */
+/** Returns Dask's NoValidWorkerError for a task with restrictions, and otherwise its NoWorkerError. */
 function noWorker(fields: PayloadHeader): Uint8Array {
   const key = keyNode(fields.get("wire"));
   const timeout = new PyFloat(Number(fields.get("timeout")));
@@ -360,12 +359,12 @@ function noWorker(fields: PayloadHeader): Uint8Array {
   return pickledException("distributed.scheduler", "NoValidWorkerError", [key, ...asked, timeout]);
 }
 
-/** A key as Python has it: what is an array on the wire is a tuple. */
+/** Converts a wire key to Python's form, in which arrays are tuples. */
 function keyNode(wire: unknown): PickleNode {
   return Array.isArray(wire) ? new PyTuple(wire.map(keyNode)) : (wire as PickleNode);
 }
 
-/** The worker that died last, as dask describes one; of all that, only its address is known. */
+/** Builds a Dask `WorkerState` for the worker that died last. Only its address is real. */
 function lastWorker(address: string): PyObject {
   const kind = pyGlobal("distributed.scheduler", "WorkerState");
   const status = new PyObject("call", pyGlobal("distributed.core", "Status"), ["closed"]);
@@ -379,7 +378,7 @@ function lastWorker(address: string): PyObject {
     ["local_directory", ""],
     ["nanny", null],
   ];
-  // A call with names only: pickles have none, but a partial function has.
+  // The constructor is keyword-only, and a pickle can pass keywords only through `functools.partial`.
   const state = PyTuple.of(kind, PyTuple.of(), new Map<PickleNode, PickleNode>(named), null);
   const made = new PyObject("call", pyGlobal("functools", "partial"), [kind], { state });
   return new PyObject("call", made, []);

@@ -1,5 +1,4 @@
-// Reads the fields that `fields.py` has put at the start of a result's pickle.
-// Must not know what becomes of them.
+// Reads the fields that `fields.py` puts at the start of a result's pickle.
 import { isPlainObject } from "@acme/runtime/values";
 import { type PickleNode, PyObject, PyTuple } from "../pickle/nodes.js";
 import { opcodes } from "../pickle/opcodes.js";
@@ -26,8 +25,8 @@ function readBlock(pickle: Uint8Array, signature: Buffer): unknown {
 }
 
 /**
- * @internal What the table shows for a single value of a result. `value`: a number or text that stands for it.
- * `float`: the same for a float without a fraction. `unshown`: it has no such form.
+ * @internal How the table shows one field of a result. With `value`, it shows the given number or text;
+ * `float` marks a whole float such as 1.0; `unshown` means that the field cannot be displayed.
  */
 export type FieldNote = readonly [
   path: readonly string[],
@@ -35,28 +34,28 @@ export type FieldNote = readonly [
   value: unknown,
 ];
 
-/** @internal Results that earlier releases have stored have no notes. */
+/** @internal Reads a result's field notes. Results stored by earlier releases have none. */
 export const readPickledNotes = (pickle: Uint8Array): readonly FieldNote[] =>
   (readBlock(pickle, notesSignature) ?? []) as FieldNote[];
 
 /**
- * The single values of a dataclass, a named tuple, a pandas `Series` or a tuple, as nested objects. Any
- * other value in them is a `PythonObject`.
+ * Returns the scalar fields of a dataclass, named tuple, pandas `Series` or tuple, as nested objects. Other
+ * fields become `PythonObject` handles.
  *
- * @param pickle - all of it
- * @returns undefined if it has no such fields
- * @throws PickleFormatError if they are damaged
+ * @param pickle - the result's complete pickle
+ * @returns undefined if the pickle has no such fields
+ * @throws PickleFormatError if the fields are damaged
  */
 export function readPickledFields(pickle: Uint8Array): Record<string, unknown> | undefined {
   return readBlock(pickle, fieldsSignature) as Record<string, unknown> | undefined;
 }
 
 /**
- * @internal A result that was handed back, with its records as objects of all their fields, arrays
- * included.
+ * @internal Converts a handle for a record, such as a dataclass, to an object with all its fields,
+ * including arrays.
  *
- * @param handle - the result, or any part of it
- * @returns the record that the handle stands for; undefined if it is none
+ * @param handle - a result, or any part of one
+ * @returns undefined if the handle is not a record
  */
 export function pythonFields({ payload, path }: PythonObject): Record<string, unknown> | undefined {
   const [pickle] = payload.frames;
@@ -74,10 +73,10 @@ export function pythonFields({ payload, path }: PythonObject): Record<string, un
   return isPlainObject(found) ? found : undefined;
 }
 
-/** A result may have many handles, and is read once for all. */
+/** Caches the fields by payload, since a result may have many handles. */
 const completed = new WeakMap<object, unknown>();
 
-/** Takes from the pickle itself what is no single value. */
+/** Fills in the non-scalar fields from the pickle itself. */
 function complete(fields: unknown, node: PickleNode | undefined, reader: ValueReader): unknown {
   if (fields instanceof PythonObject) {
     return node === undefined

@@ -1,6 +1,5 @@
-// From payloads and pickles of Python to values, by the table in docs/reference/python-values.md. What has no form
-// here stays a handle on the part of the whole that it is, and keeps the bytes it came as. Payloads
-// of acme's own codec are not its business.
+// Converts Python payloads and pickles to JavaScript values, following docs/reference/python-values.md. An
+// unconvertible value becomes a `PythonObject` handle, which keeps the original payload and its path in it.
 import type { InspectOptions } from "node:util";
 import {
   type Inflate,
@@ -28,32 +27,25 @@ import { readDate, readDatetime } from "./dates.js";
 import { isException, PythonException, readException, tracebackText } from "./exceptions.js";
 
 /**
- * Reads a value that Python serialized. Arrays are views of the payload where their alignment
- * allows; what has no form here becomes a {@link PythonObject} that keeps the payload.
+ * Reads a value that Python serialized. Arrays are views of the payload if their alignment allows it.
+ * Unconvertible values become {@link PythonObject} handles.
  *
- * @param payload - as it came; compressed frames need `inflate`
- * @param inflate - undoes compression
- * @throws WireFormatError, PickleFormatError if it is damaged; LimitError; UnserializableError
+ * @param inflate - decompresses frames; required if any are compressed
+ * @throws WireFormatError, PickleFormatError if the payload is damaged; LimitError; UnserializableError
  */
 export function readPython(payload: Serialized | Pickled, inflate?: Inflate): unknown {
   return readPart(payload, openPayload(payload, inflate), []);
 }
 
 /**
- * Reads a pickle that is all there, as from a file.
+ * Reads a pickle without out-of-band buffers, such as a file. Handles in the result keep `bytes` alive.
  *
- * @param bytes - what is no value here keeps them
- * @throws PickleFormatError if it is damaged; LimitError
+ * @throws PickleFormatError if the pickle is damaged; LimitError
  */
 export const readPythonPickle = (bytes: Uint8Array): unknown =>
   readPython(new Serialized({ serializer: "pickle", writeable: [] }, [bytes]));
 
-/**
- * Reads an exception as tasks and replies tell it: bytes that were serialized, or the pickle.
- *
- * @param exception - `exception` of a message
- * @param traceback - `traceback` of the same message, if there is one
- */
+/** Reads the `exception` and `traceback` fields of a message. Each may be a pickle or a serialized payload. */
 export function readPythonException(
   exception: Serialized | Pickled | Uint8Array,
   traceback?: Serialized | Pickled | Uint8Array | null,
@@ -81,7 +73,7 @@ function readTraceback(traceback: Serialized | Pickled | Uint8Array): string {
   return typeof node === "string" ? node : tracebackText(node);
 }
 
-/** Serialized bytes that are themselves a pickle, or a pickle. */
+/** Parses a pickle, which may be wrapped in a serialized `bytes` payload. */
 function nodeOf(source: Serialized | Pickled | Uint8Array): PickleNode {
   if (source instanceof Uint8Array) return readPickle(source);
   const part = openPayload(source);
@@ -162,14 +154,14 @@ function readArray(
 /** Reads the values of one payload. */
 export class ValueReader {
   readonly #payload: Serialized | Pickled;
-  /** How the node at hand is reached; null where no path leads. */
+  /** The keys and indices that lead to the current node, or null if indexing cannot reach it. */
   #path: readonly PickleNode[] | null;
   readonly #done = new Map<object, unknown>();
   #depth = 0;
-  /** Something had no form here. */
+  /** Whether any value was unconvertible and became a handle. */
   foundHandle = false;
 
-  /** @param path - where in the payload the first node is; null: nowhere */
+  /** @param path - the root node's path in the payload, or null if it has none */
   constructor(payload: Serialized | Pickled, path: readonly PickleNode[] | null = []) {
     this.#payload = payload;
     this.#path = path;
@@ -272,9 +264,9 @@ export class ValueReader {
     return values;
   }
 
-  /** What one indexes with that step. */
+  /** Reads a child node, with its key or index appended to the path. */
   #part(step: PickleNode, node: PickleNode): unknown {
-    // Scalars are most of what there is, and need no path.
+    // Most nodes are scalars, which need no path.
     if (typeof node !== "object" || node === null) return node;
     const before = this.#path;
     this.#path = before === null ? null : [...before, step];
@@ -283,7 +275,7 @@ export class ValueReader {
     return value;
   }
 
-  /** What no index leads to: a member of a set, a key, an argument. */
+  /** Reads a node that indexing cannot reach: a set member, a dict key or an argument. */
   #elsewhere(node: PickleNode): unknown {
     const before = this.#path;
     this.#path = null;
@@ -300,7 +292,7 @@ export class ValueReader {
 
 const ownField = { enumerable: true, configurable: true, writable: true };
 
-/** Bytes of Python are a Buffer here, which is how they are told from an array of uint8. */
+/** Represents Python's `bytes` as a Buffer, which distinguishes them from a uint8 array. */
 function asBuffer(bytes: Uint8Array | undefined): Buffer | undefined {
   if (bytes === undefined) return undefined;
   return Buffer.from(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength);
@@ -311,7 +303,7 @@ function typeNameOf(node: PickleNode): string {
   if (!(node instanceof PyObject)) return "object";
   const { maker, args } = node;
   if (maker === undefined) return "object";
-  // Made by a function of copyreg, pandas or cloudpickle that is told the class first.
+  // The helper functions of copyreg, pandas and cloudpickle take the class as their first argument.
   const cls = /^_|^__newobj/.test(maker.name) ? args[0] : undefined;
   return cls instanceof PyGlobal ? `${cls.module}.${cls.name}` : `${maker.module}.${maker.name}`;
 }
@@ -330,9 +322,9 @@ function typeNameOf(node: PickleNode): string {
 export class PythonObject {
   /** Module and name of the value's class or constructor, if known. */
   readonly typeName: string;
-  /** @internal The whole value that it came with, verbatim. */
+  /** @internal The unchanged payload that contains this object. */
   readonly payload: Serialized | Pickled;
-  /** @internal Keys and indices that lead to it in that value; null if none do. */
+  /** @internal The keys and indices that lead to this object in the payload, or null if there are none. */
   readonly path: readonly PickleNode[] | null;
 
   /** @internal Made while a value is read. */
@@ -346,7 +338,7 @@ export class PythonObject {
     this.path = path;
   }
 
-  /** @internal For who wants to send one where only Dask's workers can get it. */
+  /** @internal Advice for the error shown when a handle is sent anywhere other than to a Dask worker. */
   get [Symbol.for("acme.advice")]() {
     const advice = "pass the path of its .pickle file instead, or the data that it is made from";
     return { given: advice, returned: advice };

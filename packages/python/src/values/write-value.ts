@@ -1,6 +1,6 @@
-// From values to what any Python peer reads, by the table in docs/reference/python-values.md: arrays and bytes as
-// memory that nobody copies, everything else as a pickle with large memory beside it. What has no
-// form in Python is refused by name; futures are for those who write run specs.
+// Serializes JavaScript values for Python, following docs/reference/python-values.md. Arrays and bytes are
+// sent without copying, and everything else as a pickle with out-of-band buffers. Unsupported values throw
+// an error that names their type. Futures are handled in write-calls.ts.
 import { encodeBytes, encodeNumpy, type NumpyData, Pickled, Serialized } from "@acme/protocol";
 import { isContiguous, isWholeFloat } from "@acme/runtime/values";
 import { PythonValueError } from "../errors.js";
@@ -20,7 +20,7 @@ import { writeDate } from "./dates.js";
 import { PythonException } from "./exceptions.js";
 import { PythonObject } from "./read-value.js";
 
-/** How values are written wherever they go to Python. */
+/** The pickle options for all values sent to Python. */
 export const valueWriting: PickleOptions = {
   convert: pythonNode,
   outOfBandBytes: pickleLimits.outOfBandBytes,
@@ -29,8 +29,8 @@ export const valueWriting: PickleOptions = {
 /**
  * Serializes a value for Python peers.
  *
- * @param value - what the table in docs/reference/python-values.md has a form for; typed arrays are not copied
- * @throws PythonValueError if it has no form in Python; LimitError if it is nested too deep
+ * @param value - any type listed in docs/reference/python-values.md; typed arrays are not copied
+ * @throws PythonValueError if it cannot be converted; LimitError if it is nested too deeply
  * @example
  * ```ts
  * writePython(new Float64Array([1, 2])); // arrives as numpy.array([1., 2.])
@@ -56,13 +56,13 @@ export function writePython(value: unknown): Serialized {
   return new Serialized({ serializer: "pickle", writeable }, [bytes, ...buffers]);
 }
 
-/** Elements that their typed array names by itself. */
+/** Whether a typed array's class is enough to identify this dtype. */
 const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype);
 
 /**
- * What a pickle says of a value that is no note itself: the `convert` of a pickle writer.
+ * Converts a JavaScript value to a pickle node. Used as a pickle writer's `convert` option.
  *
- * @throws PythonValueError if it has no form in Python
+ * @throws PythonValueError if Python cannot represent the value
  */
 export function pythonNode(value: unknown): PickleNode {
   if (typeof value !== "object" || value === null) throw refused(value);
@@ -79,7 +79,7 @@ export function pythonNode(value: unknown): PickleNode {
   return arrayNode(value) ?? new Map(Object.entries(value) as [string, PickleNode][]);
 }
 
-/** An array that `{ data, shape, dtype?, strides? }` describes; undefined if it describes none. */
+/** Reads `{ data, shape, dtype?, strides? }` as an array. Returns undefined for any other object. */
 export function describedArray(
   value: object,
 ): { data: ArrayData; dtype: string; shape: readonly number[]; order: "C" | "F" } | undefined {
@@ -135,7 +135,7 @@ function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Arra
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
-/** Classes of errors that have a sibling in Python. */
+/** The Python equivalents of JavaScript error classes. */
 const exceptions: Readonly<Record<string, string>> = {
   TypeError: "TypeError",
   RangeError: "ValueError",
@@ -144,7 +144,7 @@ const exceptions: Readonly<Record<string, string>> = {
   AbortError: "InterruptedError",
 };
 
-/** An exception with the same message; one of Python's builtins comes back as it was. */
+/** Converts an error to an exception. A built-in Python exception keeps its class and arguments. */
 function errorNode(error: Error): PickleNode {
   if (error instanceof PythonException && error.pythonType.startsWith("builtins.")) {
     const name = error.pythonType.slice("builtins.".length);
@@ -156,7 +156,7 @@ function errorNode(error: Error): PickleNode {
   return pyCall("builtins", "RuntimeError", text);
 }
 
-/** The value of a handle: dask opens the payload it came as, and takes the part that it is. */
+/** Returns a node that deserializes a handle's original payload and indexes down to the object. */
 function handleNode(handle: PythonObject): PickleNode {
   const { header, frames, path } = openedHandle(handle);
   return path.reduce<PickleNode>(
@@ -166,9 +166,9 @@ function handleNode(handle: PythonObject): PickleNode {
 }
 
 /**
- * What dask's `merge_and_deserialize` takes for the payload of a handle, and the way to its part.
+ * Returns the arguments of Dask's `merge_and_deserialize` for a handle's payload, and the handle's path.
  *
- * @throws PythonValueError if no way leads there
+ * @throws PythonValueError if the handle has no path
  */
 export function openedHandle({ payload, path, typeName }: PythonObject): {
   readonly header: Map<PickleNode, PickleNode>;
@@ -195,7 +195,7 @@ export function openedHandle({ payload, path, typeName }: PythonObject): {
   return { header, frames, path };
 }
 
-/** Lists of headers are tuples in Python, where they may be keys and shapes. */
+/** Converts a header. Its lists become tuples, because Python may use them as keys or shapes. */
 function headerNode(value: unknown): PickleNode {
   if (value instanceof Map) {
     return new Map([...value].map(([key, each]) => [key as PickleNode, headerNode(each)]));
