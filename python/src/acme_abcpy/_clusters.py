@@ -1,4 +1,4 @@
-"""The cluster of a backend that was given no client."""
+"""Finds or starts a cluster for a backend that was not given a client."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def default_client() -> Client:
     processes = launched_processes()
     address = dask.config.get("scheduler-address", None)
     if address:
-        # dask-mpi sets the address itself, and lets only one rank go on.
+        # dask-mpi sets the address itself, and lets only one rank continue.
         if processes > 1 and "dask_mpi" not in sys.modules:
             _warn_of_copies(
                 processes,
@@ -45,15 +45,15 @@ def _warn_of_copies(processes: int, cause: str, remedy: str) -> None:
 
 def _local_client() -> Client:
     if _is_called_without_main_guard():
-        # Worker processes would import the script, and so run it again. multiprocessing does not
-        # import a main module of this name. Its functions and classes are sent by value anyway.
+        # Worker processes would import the script and run it again, unless its spec is named
+        # `__main__`. Its functions and classes are sent by value anyway.
         main = sys.modules["__main__"]
         name = f"{main.__package__}.__main__" if main.__package__ else "__main__"
         main.__spec__ = ModuleSpec(name, None)
     try:
         cluster = LocalCluster(threads_per_worker=1)
     except (SchedulerError, ImportError):
-        # This package works with any scheduler, so it insists neither on Node nor on cryptography.
+        # Fall back to Dask's scheduler if Node or cryptography is missing.
         return Client(threads_per_worker=1)
     client = Client(cluster)
     # As with Client() alone, closing the client closes its cluster.

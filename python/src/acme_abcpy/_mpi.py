@@ -22,7 +22,7 @@ from acme_dask import LocalCluster
 JOIN_TIMEOUT_S = 120
 """For all ranks to connect, once each of them has called ``Backend()``."""
 
-# In this order: under mpirun in a SLURM job, SLURM's variables do not describe the ranks.
+# The order matters: under mpirun in a SLURM job, SLURM's variables do not describe the ranks.
 _SIZE_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")
 _MPI_VARIABLES = ("OMPI_COMM_WORLD_RANK", "PMI_RANK", "PMIX_RANK")
 
@@ -38,10 +38,10 @@ def is_mpi_launch() -> bool:
     return any(name in os.environ for name in _MPI_VARIABLES)
 
 
-# Only rank 0 gets to a second Backend(), which therefore shares the cluster of the first.
+# Cached, because only rank 0 reaches a second Backend(), which must reuse the first cluster.
 @functools.cache
 def client_of_ranks(size: int) -> Client:
-    """Returns on rank 0. The other ranks work until its program ends, and then exit."""
+    """Returns a client on rank 0. Other ranks run workers until rank 0 ends, and then exit."""
     world = join_world(size)
     if world.rank != 0:
         contact = world.bcast(None)
@@ -78,7 +78,7 @@ async def _work(name: str, address: str, security: Security) -> None:
         dashboard_address=None,
         death_timeout=JOIN_TIMEOUT_S,
     ) as worker:
-        # A heartbeat that meets the end of the scheduler would print a long traceback on each rank.
+        # A heartbeat during the scheduler's shutdown would print a long traceback on each rank.
         logging.getLogger("distributed.worker").addFilter(
             lambda _: worker.status not in (Status.closing, Status.closed)
         )

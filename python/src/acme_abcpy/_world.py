@@ -17,13 +17,13 @@ class World(Protocol):
     def rank(self) -> int: ...
 
     def bcast(self, value: Any, /) -> Any:
-        """Gives each rank the value of rank 0."""
+        """Returns rank 0's value on every rank."""
 
 
 def join_world(size: int) -> World:
-    """The ranks that the launcher has started, of which there must be ``size``."""
-    # mpi4py's wheels cannot load the MPICH of Debian and Ubuntu, so it is avoided where the
-    # launcher can be asked directly. Once it is imported, the launcher's connection is its own.
+    """Connects to the launcher's ranks, of which there must be ``size``."""
+    # Prefer PMI, because mpi4py's wheels cannot load Debian's and Ubuntu's MPICH. But once mpi4py
+    # is imported, it owns the connection to the launcher.
     if "PMI_FD" in os.environ and "mpi4py.MPI" not in sys.modules:
         return _PmiWorld()
     try:

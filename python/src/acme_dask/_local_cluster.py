@@ -43,7 +43,7 @@ class LocalCluster(distributed.LocalCluster):
     scheduler_comm: Any
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        # Raises at once what would otherwise come wrapped in Dask's "Cluster failed to start".
+        # Check for Node now, so that Dask does not wrap the error in "Cluster failed to start".
         scheduler_command()
         options = {**_DASKS_SIGNATURE.bind(*args).arguments, **kwargs}
         host = options.get("host") or options.get("ip")
@@ -73,7 +73,7 @@ class LocalCluster(distributed.LocalCluster):
     async def _retire(self, names: list[Any]) -> None:
         """Moves their results to other workers, and waits until the retired ones are closing."""
         retired = await self.scheduler_comm.retire_workers(names=names, close_workers=True)
-        # A worker stays if no other can take its results. `adapt` has retired its own before.
+        # A worker stays if no other can take its results. `adapt` retires workers beforehand.
         staying = self.observed - {worker["name"] for worker in retired.values()}
         leaving = [self.workers[name] for name in set(names) & set(self.workers) - staying]
         deadline = time.monotonic() + LEAVE_TIMEOUT_S
@@ -81,7 +81,7 @@ class LocalCluster(distributed.LocalCluster):
             await asyncio.sleep(POLL_INTERVAL_S)
 
     async def _close(self) -> None:
-        # Dask would try for 30 s to reach a scheduler that has ended, in order to end it.
+        # Dask would spend 30 s trying to shut down a scheduler that has already exited.
         if self.scheduler is not None and self.scheduler.status == Status.closed:
             self.shutdown_scheduler = False
             await self.scheduler.close()
@@ -89,5 +89,5 @@ class LocalCluster(distributed.LocalCluster):
 
     @property
     def dashboard_link(self) -> str:
-        """Opens the dashboard, and contains its token; empty if there is none."""
+        """The dashboard's URL with its token, or "" if there is no dashboard."""
         return "" if self.scheduler is None else self.scheduler.dashboard_link

@@ -32,7 +32,7 @@ POLL_INTERVAL_S = 0.01
 REPORTED_LINES = 20
 """Of the scheduler's output, in the error for a failed start."""
 
-# The name under which programs and `silence_logs` know the scheduler's log.
+# Use Dask's logger name, which programs and `silence_logs` configure.
 logger = logging.getLogger("distributed.scheduler")
 
 _LEVELS = {30: logging.INFO, 40: logging.WARNING, 50: logging.ERROR, 60: logging.CRITICAL}
@@ -81,7 +81,7 @@ class Scheduler(ProcessInterface):
         **unsupported: Any,
     ) -> None:
         super().__init__()
-        # Clusters pass some of them, such as `services`, also when they are empty.
+        # Ignore empty values, since clusters always pass some arguments, such as `services`.
         if names := [name for name, value in unsupported.items() if value]:
             raise TypeError(
                 f"acme's scheduler does not support {', '.join(names)}: leave that out, or use "
@@ -117,7 +117,7 @@ class Scheduler(ProcessInterface):
 
     async def start(self) -> None:
         """Returns when the scheduler listens at ``address``."""
-        # The scheduler copies the certificates to its cluster's directory.
+        # The folder can be temporary, because the scheduler copies the certificates.
         with tempfile.TemporaryDirectory(prefix="acme-dask-") as folder:
             contact_file = Path(self._scheduler_file or Path(folder, "scheduler.json"))
             contact_file.unlink(missing_ok=True)
@@ -130,7 +130,7 @@ class Scheduler(ProcessInterface):
                 stderr=subprocess.PIPE,
                 bufsize=0,
                 env=_options.environment(self._settings),
-                # Ctrl-C and a notebook's interrupt are meant for the program, which may go on.
+                # Keep Ctrl-C and notebook interrupts from killing the scheduler.
                 start_new_session=True,
             )
             _processes.add(process)
@@ -153,7 +153,7 @@ class Scheduler(ProcessInterface):
         if process is not None:
             _close_input(process)
             deadline = time.monotonic() + CLOSE_TIMEOUT_S
-            # Not in an executor, which takes no work any more while the program exits.
+            # Poll, because executors accept no work while the interpreter is exiting.
             while process.poll() is None:
                 if time.monotonic() > deadline:
                     process.kill()
@@ -186,7 +186,7 @@ class Scheduler(ProcessInterface):
     def _notice_end(
         self, process: subprocess.Popen[bytes], loop: asyncio.AbstractEventLoop
     ) -> None:
-        """It also ends by itself: after ``idle_timeout`` or ``client.shutdown()``, or killed."""
+        """Waits for the process to exit, as after ``idle_timeout`` or ``client.shutdown()``."""
         code = process.wait()
         if code != 0:
             logger.error("acme's scheduler ended with code %d", code)
@@ -194,7 +194,7 @@ class Scheduler(ProcessInterface):
         try:
             loop.call_soon_threadsafe(self._event_finished.set)
         except RuntimeError:
-            pass  # The loop is closed, so nobody waits.
+            pass  # The loop is closed, so there is no waiter to wake.
 
 
 def _log_record(line: str) -> tuple[int, str]:
@@ -212,14 +212,14 @@ def _dashboard_link(contact: dict[str, Any]) -> str:
     host = contact["httpHost"]
     if host in ("0.0.0.0", "::"):
         host = urlsplit(contact["address"]).hostname
-    # A template of the user's is kept; after `acme env` it has the token of another cluster.
+    # Keep the user's link template, but replace its token, which may be another cluster's.
     link = urlsplit(format_dashboard_link(f"[{host}]" if ":" in host else host, port))
     token = Path(contact["cluster"], "token").read_text().strip()
     return link._replace(query=urlencode({**dict(parse_qsl(link.query)), "token": token})).geturl()
 
 
 def _close_input(process: subprocess.Popen[bytes]) -> None:
-    """The scheduler ends when no process has its standard input open any more."""
+    """Closes the scheduler's stdin. It exits once no process holds that pipe open."""
     assert process.stdin is not None
     process.stdin.close()
 

@@ -26,9 +26,9 @@ from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
 from acme_js._programs import pickler, program
 
-#: Memory of this size gets a file of its own, which workers map instead of reading it.
+#: Buffers of at least this size get their own file, which workers memory-map.
 MAPPED_BYTES = 2**20
-#: Memory of this size gets an entry of its own, so that it is stored once for all arguments.
+#: Buffers of at least this size get their own zip entry, so that each is stored only once.
 SEPARATE_BYTES = 2**14
 
 Call = pickler.Call
@@ -38,11 +38,11 @@ _CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 
 
 class Archive:
-    """Only large buffers are reused from earlier maps: the pickles of one belong together."""
+    """Writes a map's archive. Only large buffers, not pickles, are reused from earlier maps."""
 
     def __init__(self, found: Fingerprints, folder: str, syncs: bool) -> None:
         self.found = found
-        #: The ids of the definitions that count for the results, and so belong in ``__main__``.
+        #: The ids of the fingerprinted definitions, which belong in a call's ``__main__``.
         self.fingerprinted = set(found.definitions)
         self.stand_ins: dict[int, Any] = {}
         self._folder = folder
@@ -57,7 +57,7 @@ class Archive:
         references: dict[str, list[str]],
         settings: dict[str, dict[str, Any]],
     ) -> list[str]:
-        """``code`` has the function, and the initializer with its arguments. Returns the files."""
+        """Returns the files written. ``code`` is ``(function, (initializer, initargs))``."""
         function, initializer = code
         columns = {k: one for k, one in calls.columns.items() if k in references}
         own = {k: one.values for k, one in columns.items() if not one.is_shared}
@@ -89,7 +89,7 @@ class Archive:
     def _add_values(
         self, columns: dict[str, list[Any]], references: dict[str, list[str]], above: list[_Layer]
     ) -> None:
-        """Each value is an entry, unless it shares objects with another argument of its call."""
+        """Adds an entry per value. A call's arguments that share objects go in one entry."""
         names = [name for name in columns if any(one[0] == "#" for one in references[name])]
         objects: dict[int, dict[int, Any]] = {}
         for at in range(len(columns[names[0]]) if names else 0):
@@ -121,7 +121,7 @@ class Archive:
     def _store(self, buffer: pickle.PickleBuffer) -> str:
         memory = buffer.raw()
         owner: Any = memoryview(buffer).obj
-        # The hash of a whole array is known already. That of records leaves out their padding.
+        # Reuse a whole array's hash, except for structured arrays, whose hash omits padding.
         is_array = type(owner) is numpy.ndarray and owner.nbytes == memory.nbytes
         is_known = is_array and not owner.dtype.names
         name = f"{self.found.of_buffer(owner if is_known else buffer, memory)}.bin"
@@ -137,7 +137,7 @@ class Archive:
 
     @contextlib.contextmanager
     def _publishing(self, name: str) -> Iterator[IO[bytes]]:
-        """A file that has its name is whole, also after a power failure."""
+        """Writes a file atomically and, if syncing is enabled, durably."""
         path = os.path.join(self._folder, name)
         temporary = f"{path}.{uuid.uuid4().hex}.tmp"
         try:
@@ -167,7 +167,7 @@ class _Layer(pickler.Pickler):
         self.objects: dict[int, tuple[int, Any]] = self.memo.copy()
 
     def own_objects(self) -> dict[int, Any]:
-        """The objects of which a call must not get two copies, by id."""
+        """Returns the objects whose identity must be preserved within a call, by id."""
         return {
             key: one
             for key, (_, one) in self.objects.items()
@@ -199,7 +199,7 @@ class _Layer(pickler.Pickler):
         return not is_above and super().is_unsent(holder, name)
 
     def tracking_id(self, kind: type) -> None:
-        """Each call gets a new class, and not the one that an earlier call may have changed."""
+        """Disables class reuse, so that no call sees an earlier call's changes to a class."""
 
     def last_steps(self, definition: Any) -> list[Any]:
         if id(definition) not in self._archive.fingerprinted:
@@ -209,7 +209,7 @@ class _Layer(pickler.Pickler):
         if vars(sys.modules["__main__"]).get(name) is definition and self.is_unsent(_MAIN, name):
             steps.append(Call(setattr, _MAIN, name, definition))
         if isinstance(definition, type):
-            # In place of cloudpickle's random id, so that a result finds its class in any kernel.
+            # Replace cloudpickle's random id, so that a result finds its class in any kernel.
             digest = self._archive.found.of_definition(definition).digest
             steps.append(Call(operator.setitem, _CLASS_IDS, definition, digest))
             steps.append(Call(operator.setitem, _CLASSES, digest, definition))
@@ -227,7 +227,7 @@ class _Layer(pickler.Pickler):
 
 
 def _cells(filenames: list[str]) -> dict[str, str]:
-    """What IPython's tracebacks call these files, as far as they are cells."""
+    """Returns IPython's labels, such as ``Cell In[3]``, for the files that are cells."""
     ipython = sys.modules.get("IPython")
     compiler = getattr(ipython and ipython.get_ipython(), "compile", None)
     if compiler is None or not hasattr(compiler, "format_code_name"):

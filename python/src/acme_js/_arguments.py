@@ -1,4 +1,4 @@
-"""Which arguments of a map are spread over its calls: by ACME's rules, or as markers say."""
+"""Distributes a map's arguments over its calls, by ACME's rules or by markers such as ``each``."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def each(values: Iterable[Any]) -> Column | Columns:
 
 
 def _index_levels(data: Any) -> list[IndexLevel]:
-    """Empty for an unnamed index that only counts the rows."""
+    """Returns the levels of an index, or nothing for a default range index."""
     index = data.index
     if index.names == [None] and index.equals(sys.modules["pandas"].RangeIndex(len(index))):
         return []
@@ -100,7 +100,7 @@ def parameters_of(function: Callable[..., Any]) -> Mapping[str, inspect.Paramete
     try:
         return inspect.signature(function).parameters
     except ValueError:
-        # Built-in functions may not tell.
+        # Built-in functions may have no signature.
         return None
 
 
@@ -115,7 +115,7 @@ class Calls:
         self._parameters = parameters_of(function) or {}
         args = list(args)
         markers = [one for one in (*args, *keywords.values()) if isinstance(one, (Column, Columns))]
-        # Series of one frame have the same index. Levels are compared as text, because of pd.NA.
+        # Deduplicate the index of Series from one frame. Compare reprs, since pd.NA breaks ==.
         self.indexes = list({repr(level): level for one in markers for level in one.index}.values())
         given = self._bind(function, *self._expand(args, keywords))
         marked = {name: one for name, one in given.items() if isinstance(one, Column)}
@@ -129,7 +129,7 @@ class Calls:
                 f"that each call gets one, or with shared({spread[0]}) that all get it whole"
             )
         for name in lists:
-            # ACME does not take apart an array of the shape (1, n), and makes lists of ranges.
+            # Like ACME, do not split an array of shape (1, n), and convert ranges to lists.
             is_spread = name in spread and len(given[name]) == self.count
             whole = list(given[name]) if isinstance(given[name], range) else given[name]
             marked[name] = Column(list(whole)) if is_spread else shared(whole)
@@ -197,7 +197,7 @@ class Calls:
         return getattr(self._parameters.get(name), "default", None)
 
     def _length(self, name: str, value: Any) -> int | None:
-        """None unless ACME may spread the value."""
+        """Returns the length of a value that ACME may spread over calls, and otherwise None."""
         if isinstance(value, (list, tuple, range)):
             return len(value)
         is_array = is_a(value, "numpy", "ndarray") and value.squeeze().ndim == 1
@@ -240,5 +240,5 @@ def _listed(lengths: dict[str, int]) -> str:
 
 
 def is_a(value: Any, module: str, name: str) -> bool:
-    """Imports nothing: without the module there is no such value."""
+    """Like ``isinstance``, but without importing the class's module."""
     return isinstance(value, getattr(sys.modules.get(module), name, ()))

@@ -1,4 +1,4 @@
-"""Which memory of a NumPy array is hashed and stored, and how the array is made from it again."""
+"""Selects the memory of a NumPy array to hash and store, and pickles the array accordingly."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ def memory_of(array: Any) -> Any:
     if _overlaps(array):
         return _span(array)
     if array.dtype.names:
-        # The padding between fields is not initialized, as in the nodes of a decision tree.
+        # Skip the padding between fields, which is uninitialized, as in decision tree nodes.
         return b"".join(array[name].tobytes() for name in array.dtype.names)
     ordered = array.T if array.flags.f_contiguous else array
     return numpy.ascontiguousarray(ordered).reshape(-1).view("u1")

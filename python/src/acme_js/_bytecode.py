@@ -1,6 +1,6 @@
-"""Describes what compiled code does, without what depends on where and how it was written.
+"""Hashes bytecode, ignoring file names, line numbers, formatting and docstrings.
 
-Bytecode is compared rather than source, which may be missing, or edited since it was run.
+Bytecode is compared rather than source, which may be missing or edited since it was run.
 """
 
 from __future__ import annotations
@@ -13,8 +13,9 @@ import re
 import types
 from typing import Any
 
-#: Python compiles ``math.sqrt(x)`` as a method call in a cell, and with ``PUSH_NULL`` in a script
-#: that imports ``math``. The others depend on line breaks and on the length of the code.
+#: Opcodes to ignore. Python compiles ``math.sqrt(x)`` as a method call in a cell, but with
+#: ``PUSH_NULL`` in a script that imports ``math``. The others depend on line breaks and code
+#: length.
 _WITHOUT_EFFECT = {"PUSH_NULL", "NOP", "EXTENDED_ARG", "NOT_TAKEN"}
 _FLAGS = inspect.CO_VARARGS | inspect.CO_VARKEYWORDS | inspect.CO_GENERATOR
 _FLAGS |= inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
@@ -72,7 +73,7 @@ def _constant(value: Any) -> str:
 
 
 def assigned_first(code: types.CodeType) -> set[str]:
-    """The global variables that code always assigns, and before it reads them."""
+    """Returns the globals that the code unconditionally assigns before reading them."""
     assigned: set[str] = set()
     read: set[str] = set()
     for step in dis.get_instructions(code):

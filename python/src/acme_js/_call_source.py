@@ -39,7 +39,7 @@ _CONSTRUCTED = (decimal.Decimal, fractions.Fraction, datetime.date, datetime.tim
 def show_calls_as_python(
     error: BaseException, function: Callable[..., Any], name: str, calls: Calls
 ) -> None:
-    """Rewrites the calls in the message of a MapError, for which Node had only the labels."""
+    """Rewrites the calls in a MapError's message as Python source instead of labels."""
     if not isinstance(error, MapError):
         return
     writer = _Writer(vars(sys.modules["__main__"]))
@@ -70,7 +70,7 @@ class _Writer:
 
     def _argument(self, value: Any) -> str:
         text = self.source(value)
-        # A group of a data frame still shows its key.
+        # Write a tuple item by item, so that a groupby's (key, frame) still shows its key.
         if text is None and type(value) is tuple and 1 < len(value) <= SOURCE_ENTRIES:
             text = f"({', '.join(map(self._argument, value))})"
         return text or f"<{brief(value)}>"
@@ -143,7 +143,7 @@ class _Writer:
         return self._global(value) if callable(value) else None
 
     def _global(self, value: Any, module: str = "", name: str = "") -> str:
-        """A class or function under the name by which the notebook has imported it."""
+        """Returns the name by which the notebook can refer to a class or function."""
         name = name or getattr(value, "__name__", "")
         parts = (module or getattr(value, "__module__", None) or "").split(".")
         for variable, one in self._variables.items():
@@ -175,7 +175,7 @@ class _Writer:
 
 
 def _row_number(array: Any, row: Any) -> int | None:
-    """``each(array)`` makes new views of the rows, which are recognized by their address."""
+    """Finds a row's index by its address, since ``each(array)`` creates new views."""
     if not (isinstance(array, numpy.ndarray) and isinstance(row, numpy.ndarray)):
         return None
     if array.ndim < 2 or array.strides[0] == 0:

@@ -1,4 +1,4 @@
-"""ACME's functions that start and end workers, which later maps use."""
+"""ACME's cluster setup and cleanup functions, which manage workers for later maps."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from acme_js._connection import Connection
 from acme_js._display import Display
 from acme_js._options import camel_case, refuse_unknown
 
-#: The further arguments of ACME's functions, in their order.
+#: The remaining positional parameters of ACME's functions, in order.
 _WAITING = ("n_workers_startup", "timeout", "interactive", "interactive_wait", "start_client")
 _OF_SLURM = (
     "n_cores",
@@ -26,7 +26,7 @@ _BY_NAME = ("worker_extra_args", "mem_cushion", "processes_per_worker", "walltim
 
 
 class Cluster:
-    """Workers that maps use until :func:`cluster_cleanup` or the end of Python."""
+    """Workers that maps use until :func:`cluster_cleanup` is called or Python exits."""
 
     def __init__(self, connection: Connection, dashboard_link: str | None = None) -> None:
         self._connection = connection
@@ -34,7 +34,7 @@ class Cluster:
         _started.append(self)
 
     def close(self) -> None:
-        """Ends the workers and cancels their jobs."""
+        """Stops the workers and cancels their jobs."""
         self._connection.close()
 
     def __enter__(self) -> Cluster:
@@ -70,17 +70,17 @@ def slurm_cluster_setup(partition: str | None = None, *args: Any, **options: Any
 
 
 def esi_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
-    """The same with the settings of the Ernst Strüngmann Institute; it keeps running workers."""
+    """Starts SLURM workers at the Ernst Strüngmann Institute, or reuses running ones."""
     return _at_site("esi", partition, n_workers, args, options)
 
 
 def bic_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
-    """The same with the settings of the Cooperative Brain Imaging Center."""
+    """Starts SLURM workers at the Cooperative Brain Imaging Center, or reuses running ones."""
     return _at_site("bic", partition, n_workers, args, options)
 
 
 def cluster_cleanup(client: Cluster | None = None) -> None:
-    """Ends workers and cancels their jobs; by default the last cluster. Idle workers end too."""
+    """Stops a cluster (by default the latest) and its jobs, as well as idle local workers."""
     had_warm_workers = _pool.close_idle()
     if client is not None or current() is not None:
         (client or _started[-1]).close()

@@ -1,4 +1,4 @@
-"""One process of ``acme serve``, and its JSON lines; see ``docs/reference/serve.md``."""
+"""Starts ``acme serve`` and exchanges JSON lines with it; see ``docs/reference/serve.md``."""
 
 from __future__ import annotations
 
@@ -23,21 +23,21 @@ from acme_js._node import acme_command, inherited_variables
 PROTOCOL = 1
 POLL_SECONDS = 0.1
 READ_BYTES = 2**20
-#: For a process to cancel its jobs. After that it goes on with that by itself.
+#: How long to wait for the process to cancel its jobs. It then continues in the background.
 CLOSE_SECONDS = 60
 
 Event = dict[str, Any]
 
 
 class Connection:
-    """The process ends when this is closed or collected, and when Python dies."""
+    """A server process, which exits when this object is closed or collected, or Python dies."""
 
     def __init__(self) -> None:
         command = acme_command()
         self.surroundings = surroundings()
         read, write = os.pipe()
         self._answers = os.fdopen(read, "rb", buffering=0)
-        # Not a pipe, which would fill up while nobody reads between two requests.
+        # Use a file, because a pipe would fill up while it is not read between requests.
         self._messages = tempfile.TemporaryFile()
         try:
             self._process = subprocess.Popen(
@@ -47,7 +47,7 @@ class Connection:
                 stderr=self._messages,
                 pass_fds=[write],
                 env=inherited_variables(),
-                # Jupyter interrupts the whole process group, and workers are not to get that.
+                # Jupyter interrupts the whole process group, which must not include the workers.
                 start_new_session=True,
             )
         finally:
@@ -56,7 +56,7 @@ class Connection:
         self._shown_bytes = 0
         self._unread = b""
         self._requests = self._answered = 0
-        #: Held by the thread that makes requests. Those of one map must follow each other.
+        #: Held by the thread using the connection, so that a map's requests are not interleaved.
         self.in_use = threading.Lock()
         self.close = weakref.finalize(self, _end, self._process, self._answers, self._messages)
         #: The scheduler's address, while the process has workers that outlast a map.
@@ -72,16 +72,16 @@ class Connection:
         display: Display,
         on_event: Callable[[Event], None] | None = None,
     ) -> Any:
-        """The result of a request. Before a KeyboardInterrupt is passed on, its work is stopped."""
+        """Sends a request and returns its result. A KeyboardInterrupt also cancels the work."""
         try:
             if self._answered < self._requests:
-                # After a second interrupt: the events of that request are not this one's.
+                # A second Ctrl-C left a request unanswered. Discard its events first.
                 self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
             answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
         except BaseException as cause:
             with contextlib.suppress(AcmeError):
                 self._exchange({"op": "interrupt"}, display, None)
-            # Where in the waiting an interrupt has arrived is of no interest.
+            # Drop the traceback, which would only show the polling loop.
             if isinstance(cause, KeyboardInterrupt):
                 cause.__traceback__ = None
             raise
@@ -141,7 +141,7 @@ class Connection:
 
 
 def surroundings() -> list[Any]:
-    """What a process inherits from this one when it starts, and passes on to its workers."""
+    """Returns the environment and limits that a new server and its workers would inherit."""
     names = ("RLIMIT_AS", "RLIMIT_CPU", "RLIMIT_NOFILE", "RLIMIT_STACK")
     inherited: list[Any] = [
         inherited_variables(),
@@ -154,7 +154,7 @@ def surroundings() -> list[Any]:
 
 
 def _plain(value: Any) -> Any:
-    """Options may be paths, NumPy's numbers and arrays, or ranges."""
+    """Converts paths, NumPy values and ranges in options to JSON types."""
     if isinstance(value, os.PathLike):
         return os.fspath(value)
     return value.tolist() if hasattr(value, "tolist") else list(value)

@@ -34,7 +34,7 @@ def brief(value: Any) -> str:
             return f"{kind} of {len(value)}"
         if isinstance(value, types.FunctionType) and value.__name__ != "<lambda>":
             return value.__name__
-        # The attributes of an object without a repr are shown only to tell it from others.
+        # Without a repr, show only the type. Attributes are added only to distinguish objects.
         text = kind if _lacks_repr(value) else detailed(value)
     except Exception:
         # The user's properties may raise.
@@ -91,7 +91,7 @@ def _is_array(value: Any) -> bool:
 
 
 def _array(value: Any) -> str:
-    # Dask's arrays have a name too, but it may be random.
+    # Ignore the names of Dask arrays, which may be random.
     has_name = type(value).__name__ in ("Series", "DataArray") and value.name is not None
     if has_name:
         return f"{brief(value)} {value.name}"
@@ -122,7 +122,7 @@ def _call(name: str, args: Iterable[Any], keywords: Mapping[str, Any], depth: in
 
 
 def _function(function: types.FunctionType, depth: int) -> str:
-    """Functions from one factory or loop differ only in their closures and defaults."""
+    """Describes a function with its closure and defaults, which may be all that differs."""
     code, name = function.__code__, function.__name__
     cells = zip(code.co_freevars, function.__closure__ or (), strict=True)
     bound = {variable: cell.cell_contents for variable, cell in cells}

@@ -1,4 +1,4 @@
-"""Finds the ways in which the calls of a map would differ from a loop, before the first is made."""
+"""Warns, before a map starts, about ways in which its calls would differ from a plain loop."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from acme_js._fingerprint import Fingerprints
 from acme_js._module_files import ModuleFile
 from acme_js._modules import UsersModules
 
-#: The parsed texts of so many cells are remembered.
+#: How many parsed cells are cached.
 CELLS_MAX = 10_000
 
 _INITIALIZER = "in a function, and pass that function as initializer="
@@ -50,7 +50,7 @@ def differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
 
 
 def module_differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
-    """Yields warnings about the user's modules that are not here as their files make them."""
+    """Yields warnings about user modules whose state in this process differs from their files."""
     code = getattr(getattr(initializer, "func", initializer), "__code__", None)
     initialized = code.co_names if code else ()
     modules = found.users_modules
@@ -80,7 +80,7 @@ def module_differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
 
 
 def _assigned_in_cells(modules: UsersModules) -> set[str]:
-    """Finds lines such as ``config.DATA = load()``, where the file's own value is not known."""
+    """Finds the module attributes that cells assign, as in ``config.DATA = load()``."""
     scope = vars(sys.modules["__main__"])
     cells = scope.get("_ih") or ["".join(linecache.getlines(scope.get("__file__", "")))]
     assigned: set[str] = set()

@@ -9,12 +9,12 @@ import sys
 import time
 from typing import Any
 
-#: A notebook shows so many of the last messages, and as many warnings.
+#: How many recent messages a notebook shows, and how many warnings.
 MESSAGES_SHOWN = 20
-#: Between two lines of progress in a log file.
+#: The interval between progress lines in a log file.
 LINE_SECONDS = 30
 BAR_WIDTH = 25
-#: Who speaks: acme, or a function by its name in JavaScript.
+#: Matches the prefix of a message: acme, or the name of a JavaScript setup function.
 SPEAKER = re.compile(r"^(?:acme(?: client)?:|<acme>|<\w+ClusterSetup>) ", re.MULTILINE)
 
 
@@ -24,7 +24,7 @@ def in_notebook() -> bool:
 
 
 class Display:
-    """Shows nothing until there is something to show."""
+    """Shows progress and messages. It creates no output until the first of them arrives."""
 
     def __init__(self, name: str = "", shows_progress: bool = True) -> None:
         self._name = name
@@ -33,12 +33,12 @@ class Display:
         self._on_terminal = not self._in_notebook and sys.stderr.isatty()
         self._messages: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
         self._warnings: list[str] = []
-        #: Of the workers that are waited for. Each replaces the one before.
+        #: The latest status line about the workers that are starting.
         self._status = ""
         self._handle: Any = None
         self._start = self._last_line = time.monotonic()
         self._has_ended = False
-        #: The last event of that kind.
+        #: The latest progress event.
         self.progress: dict[str, Any] = {}
 
     def __enter__(self) -> Display:
@@ -53,7 +53,7 @@ class Display:
             self._write(SPEAKER.sub("acme: ", text))
             return
         for line in SPEAKER.sub("", text).splitlines():
-            # Its clock would stand still between two changes.
+            # Remove the elapsed time from status lines, since it would freeze between updates.
             self._status = re.sub(r"\[.*?\] ?", "", line) if " workers ready: " in line else ""
             is_kept = "warning" in line.lower() and len(self._warnings) < MESSAGES_SHOWN
             if not self._status:
@@ -92,7 +92,7 @@ class Display:
         head = self._counts() if has_progress else ""
         page = f'<progress value="{self._share():.3f}"></progress> ' if has_progress else ""
         page += html.escape(head)
-        # A saved notebook is not to keep the token.
+        # Hide the dashboard link at the end, so that a saved notebook does not contain the token.
         shown = {} if self._has_ended else self.progress
         if shown.get("dashboard"):
             page += f' · <a href="{html.escape(shown["dashboard"])}" target="_blank">dashboard</a>'

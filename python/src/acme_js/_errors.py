@@ -1,4 +1,4 @@
-"""What maps and runs raise. Wrong arguments raise ``TypeError`` or ``ValueError`` instead."""
+"""The exceptions of maps and runs. Invalid arguments raise ``TypeError`` or ``ValueError``."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def with_short_traceback(error: Exception) -> Exception:
 
 
 def _short_traceback(error: Exception) -> list[str]:
-    """For IPython, which would show pages of this package's code before the message."""
+    """Formats a traceback for IPython without this package's frames."""
     # The first frame is IPython's own.
     frames = traceback.extract_tb(error.__traceback__)[1:]
     users = [one for one in frames if os.path.dirname(one.filename) != os.path.dirname(__file__)]

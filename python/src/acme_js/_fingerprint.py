@@ -1,12 +1,12 @@
-"""Fingerprints of functions and values that are the same in every process.
+"""Computes fingerprints of functions and values that are the same in every process.
 
-A pickle will not do: its bytes depend on comments, on the name of a cell and on the order of sets.
+Hashing a pickle would not work: its bytes depend on comments, cell names and the order of sets.
 
-- The code of a map has one fingerprint per part: the function, and each variable that it uses,
-  directly or through other functions. An argument has a single one.
-- Identity counts where a call can observe it. In ``[row, row]`` the second entry is marked as an
+- A map's code has one fingerprint per part: the function, and each variable that it uses, directly
+  or through other functions. Each argument has a single fingerprint.
+- Identity matters where a call can observe it. In ``[row, row]`` the second entry is marked as an
   object that was seen before, and so is an argument that is also a variable of the function.
-- ``_libraries.py`` says what to leave out of the objects of well-known libraries.
+- ``_libraries.py`` defines what to ignore in the objects of well-known libraries.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ from acme_js._programs import definitions
 
 #: Hexadecimal digits of a fingerprint.
 DIGITS = 32
-#: A refusal can name an attribute down to this depth, among this many for each map.
+#: The depth and number of attributes recorded per map, so that errors can name what changed.
 DETAIL_DEPTH = 4
 DETAILS_MAX = 5000
 #: The entries of a longer list or dict are not named.
 DETAIL_ENTRIES = 100
 
-#: These say nothing of what a class, module or object does.
+#: Attributes that do not affect the behaviour of a class, module or object.
 _INCIDENTAL = {"__doc__", "__firstlineno__", "__static_attributes__", "__file__"}
 #: Docstrings and type hints count only for code that mentions one of these.
 _READS_DOCSTRINGS = {"__doc__", "getdoc", "model_json_schema"}
@@ -52,46 +52,49 @@ Field = tuple[str, Any]
 @dataclasses.dataclass
 class Fingerprint:
     digest: str
-    #: Says which object it is, for each object with an identity of its own, by its id.
+    #: A stable label for each object whose identity matters, by the object's id.
     marks: dict[int, str]
 
 
 class Fingerprints:
-    """Also notes what it comes across. It keeps all values alive, so it serves one map only."""
+    """Computes fingerprints, and records the modules, names and sizes found along the way.
+
+    It keeps all visited values alive, so use a new instance for each map.
+    """
 
     def __init__(self) -> None:
         self.users_modules = UsersModules()
-        #: The modules that workers have to import, and the files of the code that travels.
+        #: The modules that workers must import, and the source files of code pickled by value.
         self.modules: set[str] = set()
         self.sources: set[str] = set()
-        #: The functions, classes and modules that travel, and those that are imported, by id.
+        #: The functions, classes and modules that are pickled by value, and those imported, by id.
         self.definitions: dict[int, Any] = {}
         self.imported: dict[int, Any] = {}
-        #: The variables and attributes that the user's code names, and the variables alone.
+        #: All global and attribute names in the user's code, and the global names alone.
         self.mentioned: set[str] = set()
         self.global_names: set[str] = set()
-        #: The texts in that code that look like names of environment variables.
+        #: The strings in the user's code that look like names of environment variables.
         self.variable_names: set[str] = set()
         #: The variables that the initializer sets, by the id of their scope and by name.
         self.initialized: set[tuple[int, str]] = set()
-        #: The objects of the user's modules that calls get with their present state.
+        #: The objects in user modules whose current state is sent to the calls.
         self.restored: set[str] = set()
-        #: By the name of a captured variable or an argument.
+        #: The size in bytes of each captured variable, by name.
         self.sizes: dict[str, int] = {}
         self.generators: set[str] = set()
         self.writable_files: set[str] = set()
-        #: By part or by argument's digest: short digests of its attributes, by their paths.
+        #: Short digests by attribute path, for each code part or argument digest.
         self.details: dict[str, dict[str, str]] = {}
         self.details_left = DETAILS_MAX
         self.code = _Walk(self, collections.deque())
         self._read_by_code: set[str] = set()
         self._digests: dict[int, tuple[Any, str]] = {}
         self._definitions: dict[int, Fingerprint] = {}
-        #: An id stands for an object only while that exists.
+        #: Keeps visited objects alive, so that their ids are not reused.
         self.alive: list[Any] = []
 
     def parts(self, roots: Mapping[str, Any]) -> dict[str, str]:
-        """Of the code of a map. To be called once, before the arguments are looked at."""
+        """Fingerprints a map's code. Call this once, before fingerprinting any argument."""
         parts = self.code.parts(roots)
         self._read_by_code = self.mentioned & (_READS_DOCSTRINGS | _READS_HINTS)
         if self._read_by_code:
@@ -101,7 +104,7 @@ class Fingerprints:
         return parts
 
     def of(self, name: str, value: Any, others: Sequence[Fingerprint] = ()) -> Fingerprint:
-        """Of an argument, which may share objects with the code and with the other arguments."""
+        """Fingerprints an argument, which may share objects with the code and other arguments."""
         walk = _Walk(self, None, [self.code.marks, *(one.marks for one in others)])
         digest = _joined(["argument", walk.named(name, value)])
         if walk.details:
@@ -109,7 +112,7 @@ class Fingerprints:
         return Fingerprint(digest, walk.marks)
 
     def of_definition(self, value: Any) -> Fingerprint:
-        """Of a function or class together with all that it uses."""
+        """Fingerprints a function or class together with everything that it uses."""
         if id(value) not in self._definitions:
             walk = _Walk(self, collections.deque())
             parts = sorted(walk.parts({getattr(value, "__name__", ""): value}).items())
@@ -117,9 +120,9 @@ class Fingerprints:
         return self._definitions[id(value)]
 
     def packages(self, initializer: Any) -> list[str]:
-        """The installed modules that a process may import before it gets this map.
+        """Returns the installed modules that a spare process may import ahead of this map.
 
-        Not those that a function imports itself, perhaps after it has set an environment variable.
+        Imports inside the function are excluded, since it may first set an environment variable.
         """
         names = {_module_name(one) for one in self.imported.values()}
         if self.modules <= names or self.mentioned.isdisjoint({"environ", "putenv"}):
@@ -129,14 +132,14 @@ class Fingerprints:
         return sorted({*installed} - {"__main__"}) if initializer is None else []
 
     def notes_of(self, definition: Any) -> str:
-        """The docstring and type hints, as far as the code of the map reads such."""
+        """Returns a definition's docstring and type hints, if the map's code reads them."""
         notes = [definition.__doc__] if self._read_by_code & _READS_DOCSTRINGS else []
         if self._read_by_code & _READS_HINTS and isinstance(definition, types.FunctionType):
             notes.append(definitions.annotations_of(definition))
         return ascii([getattr(definition, "__name__", ""), notes])
 
     def of_buffer(self, owner: Any, memory: Any = None) -> str:
-        """Of some memory, or without that of the array ``owner``."""
+        """Hashes ``memory``, or by default the array ``owner``. Cached per owner."""
         if id(owner) not in self._digests:
             data = _arrays.memory_of(owner) if memory is None else memory
             self._digests[id(owner)] = owner, _hash(data)
@@ -163,10 +166,11 @@ class Fingerprints:
 
 
 class _Walk:
-    """Visits the objects below some values.
+    """Traverses and hashes an object graph.
 
-    ``pending`` gets the variables that functions use. If it is None, as for an argument, they count
-    as part of the function. ``outer`` has the marks of objects that other walks have visited.
+    ``pending`` queues the variables that functions use, to be hashed as separate parts. If it is
+    None, as for an argument, they count as part of the function. ``outer`` has the marks of objects
+    that other walks have visited.
     """
 
     def __init__(
@@ -176,13 +180,13 @@ class _Walk:
         self._pending = pending
         self._outer = list(outer)
         self._known: dict[int, tuple[Any, str]] = {}
-        #: Numbers the things that look alike, such as two closures' variables of one name, by id.
+        #: Numbers look-alike objects by id, such as same-named variables of two closures.
         self._twins: dict[str, dict[int, int]] = {}
         self.marks: dict[int, str] = {}
         self.details: dict[str, dict[str, str]] = {}
         self._name = ""
         self._path: list[str] = []
-        #: How many of the objects around the current one are sets, and belong to libraries.
+        #: How many of the enclosing objects are sets, and how many are library objects.
         self._sets = self._libraries = 0
         self._bytes = 0
 
@@ -208,7 +212,7 @@ class _Walk:
             ) from error
 
     def _field(self, step: str, value: Any) -> str:
-        """The step ``?`` leads to a part that has no name."""
+        """Hashes a child object. ``step`` is its path segment, or ``?`` if it has no name."""
         self._path.append(step)
         digest = self._digest(value)
         is_named = len(self._path) <= DETAIL_DEPTH and "?" not in self._path
@@ -224,14 +228,14 @@ class _Walk:
         if kind in definitions.PLAIN:
             return self._plain(value)
         if id(value) not in self._known:
-            # Stands for the value wherever it contains itself.
+            # A placeholder digest, used if the value contains itself.
             self._known[id(value)] = value, f"cycle {len(self._path)}"
             self._known[id(value)] = value, _joined([kind.__name__, *self._pieces(value)])
         digest = self._known[id(value)][1]
-        # The order in which a set's entries are visited differs between processes.
+        # Do not track identity inside sets, whose order differs between processes.
         if self._sets or digest.startswith("cycle") or not has_identity(value):
             return digest
-        # Whether a model still shares its training data with a variable says nothing about it.
+        # Ignore shared data inside library objects, such as a model's training data.
         if self._libraries and kind.__hash__ is None:
             return digest
         for marks in (*self._outer, self.marks):
@@ -242,7 +246,7 @@ class _Walk:
         return digest
 
     def _plain(self, value: Any) -> str:
-        # This version writes no references, which depend on what else refers to a value.
+        # Marshal version 2 writes no back-references, which would depend on reference counts.
         data = marshal.dumps(value, 2)
         self._bytes += len(data)
         return _hash(data)
@@ -300,7 +304,7 @@ class _Walk:
             found.imported[id(value)] = value
             return [module, name, found.users_modules.pinned.get(module, "")]
         found.definitions[id(value)] = value
-        # A cell that is run again makes an equal class, of which old objects are no instances.
+        # Number equal definitions apart: rerunning a cell creates an equal but distinct class.
         likeness = f"definition {name}"
         if isinstance(value, types.FunctionType):
             likeness += found.of_code(value.__code__, is_users=not definitions.library_of(value))
@@ -315,10 +319,10 @@ class _Walk:
 
     def _members(self, value: Any) -> list[str]:
         members = _libraries.class_members(definitions.members_of(value))
-        # Asking a class for its annotations gives it an empty dict of them.
+        # Ignore empty annotations, which merely reading `__annotations__` creates on a class.
         if not isinstance(value, type) or not members.get("__annotations__"):
             members.pop("__annotations__", None)
-        # Methods may be moved, but `vars(Settings)` shows the order of the data.
+        # The order of methods is ignored, but that of data is visible through `vars(Settings)`.
         order = [k for k, one in members.items() if k[:1] != "_" and not hasattr(one, "__get__")]
         pieces = [*order, *self._fields(_attributes(dict(sorted(members.items()))))]
         if isinstance(value, type):
@@ -372,7 +376,7 @@ class _Walk:
 
 
 def has_identity(value: Any) -> bool:
-    """Whether a copy could be told from the object: it is mutable, or compared by identity."""
+    """Whether an object's identity matters: it is mutable, or compared by identity."""
     kind: Any = type(value)
     if issubclass(kind, (*definitions.DEFINITIONS, numpy.ufunc, datetime.tzinfo)):
         return False
@@ -380,7 +384,7 @@ def has_identity(value: Any) -> bool:
         return not _libraries.home_of(value) if kind is object else kind.__hash__ is None
     if kind.__hash__ is None or kind.__hash__ is object.__hash__:
         return not (definitions.home_of(value) or _libraries.home_of(value))
-    # A frozen dataclass is often told by `is`, and a tensor's own hash is its id.
+    # Frozen dataclasses are often compared with `is`, and a tensor's hash is its id.
     is_tensor = issubclass(kind, getattr(sys.modules.get("torch"), "Tensor", ()))
     return is_tensor or hasattr(kind, "__dataclass_fields__")
 

@@ -1,4 +1,4 @@
-"""Makes calls of a map in this process, where a debugger can follow them."""
+"""Runs a map's calls in this process, so that a debugger can step into them."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ from acme_js._programs import definitions
 
 
 class LocalCalls:
-    """The functions and classes are the notebook's own, and data is copied as for a worker.
+    """Calls the notebook's own functions and classes, with data copied as for a worker.
 
     Without ``isolates`` only the arguments are copied, and a call may change the notebook's
-    variables. ``found`` has visited the function and the arguments, if they can be pickled.
+    variables. ``found`` has the fingerprints of the function and arguments, if they can be pickled.
     """
 
     def __init__(
@@ -56,7 +56,7 @@ class LocalCalls:
             try:
                 return copy.deepcopy(value, memo)
             except Exception:
-                # Debugging is to work with any object. Half-made copies must not be found later.
+                # Use an uncopyable object as it is, and remove its partial copies from the memo.
                 for key in list(memo)[known:]:
                     del memo[key]
                 return value
@@ -78,7 +78,7 @@ class LocalCalls:
         )
 
     def _variables(self) -> Iterator[tuple[Callable[[Any], None], Any]]:
-        """Each place where the code keeps data: a function that assigns to it, and its value."""
+        """Yields a setter and the current value for each variable in which the code keeps data."""
         for holder in self._found.definitions.values():
             if isinstance(holder, types.FunctionType) and not definitions.library_of(holder):
                 scope = holder.__globals__

@@ -29,13 +29,13 @@ from acme_js._arguments import Calls, is_a
 from acme_js._descriptions import brief, detailed
 from acme_js._fingerprint import Fingerprints
 
-#: A label shows a list or dict of at most so many entries, to this depth; any other value in short.
+#: Lists and dicts up to this length and depth are shown in full; others are summarized.
 LABEL_ENTRIES = 100
 LABEL_DEPTH = 3
 #: The length of a detailed description, and how much of its beginning is always kept.
 LABEL_CHARS = 160
 LABEL_START_CHARS = 40
-#: More than any path has.
+#: The longest string that is its own label. It exceeds the length of any path.
 LABEL_TEXT_CHARS = 16_384
 #: Python refuses to parse much longer integers.
 LABEL_INTEGER_BITS = 4096
@@ -43,9 +43,9 @@ HASH_DIGITS = 6
 
 
 def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[dict[str, Any]]:
-    """The ``arguments`` of a request. Two values are equal if their references are.
+    """Returns the ``arguments`` of a request. Two values are equal if their references are.
 
-    Entries without references come last. They are columns of the table, but not arguments.
+    Entries without references come last. They are extra table columns, not arguments.
     """
     labels: dict[str, list[Any]] = {}
     extras = [(name, _Labeller(name).labels(values, [])) for name, values in calls.indexes]
@@ -54,7 +54,7 @@ def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[d
         if kinds := _distinguishing_types(column.values, labels[name], references[name]):
             extras.append((f"{name}_type", kinds))
     for name, values in extras:
-        # These characters separate the names in the description that a run stores.
+        # Replace the characters that separate names in the run's stored description.
         labels[_free_name(re.sub(r"[.:·/\s]", "_", name), labels)] = values
     return [
         {
@@ -172,7 +172,7 @@ def _shortened(texts: list[str]) -> list[str]:
 
 
 def _ambiguous(keys: list[str], identities: list[str]) -> set[str]:
-    """The keys that stand for more than one identity."""
+    """Returns the keys that occur with more than one identity."""
     first: dict[str, str] = {}
     pairs = zip(keys, identities, strict=True)
     return {key for key, identity in pairs if first.setdefault(key, identity) != identity}
@@ -204,7 +204,7 @@ def _distinguishing_types(values: list[Any], labels: list[Any], references: list
 
 
 def _appearance(label: Any) -> str:
-    """Equal for labels that a printed table does not tell apart, such as 1 and "1"."""
+    """Returns a label as a printed table shows it, so that 1 and "1" compare equal."""
     if isinstance(label, list):
         return json.dumps(label, sort_keys=True)
     if not isinstance(label, dict):

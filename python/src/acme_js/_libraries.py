@@ -1,8 +1,8 @@
-"""What identifies the objects of well-known libraries, where the state that they pickle does not.
+"""Fingerprinting rules for objects of well-known libraries whose pickled state is unstable.
 
 That state may hold caches, counters, addresses and random ids, which would make an unchanged object
-count as changed. A rule may leave out only what cannot affect a result: a stale result is worse
-than a recomputation. Classes are named as ``package.Class``, and no library is imported here.
+look changed. A rule may omit only what cannot affect a result, since a stale result is worse than a
+recomputation. Classes are named as ``package.Class``, so that the libraries need not be imported.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ _CACHES = {
         "_vertex_neighbor_vertices",
         "_vertices",
     },
-    # Its samples come from the generator of its `_dist`.
+    # This generator is unused: samples come from the generator of `_dist`.
     "scipy.matrix_t_frozen": {"_random_state"},
     "scipy.UnivariateDistribution": {"_support_cache", "_method_cache", "_constant_cache"},
     "sklearn.MultiLabelBinarizer": {"_cached_dict"},
@@ -64,7 +64,7 @@ def without_caches(value: Any, state: State) -> State:
 
 
 def whole_state(value: Any) -> State | None:
-    """What identifies an object in place of its pickle; None if there is no rule for it."""
+    """Returns the state to hash instead of an object's pickle, or None if it has no rule."""
     rule = next((_RULES[one] for one in _ancestry(value) if one in _RULES), None)
     return rule(value) if rule else None
 
@@ -73,7 +73,7 @@ def home_of(value: Any) -> tuple[Any, str] | None:
     """The module and name of a library's object that code recognizes by identity."""
     if type(value) is object:
         return _markers(len(sys.modules)).get(id(value))
-    # As in `if distribution is stats.norm`.
+    # SciPy's distributions are compared by identity, as in `distribution is stats.norm`.
     if "scipy.rv_generic" in _ancestry(value) and definitions.home_of(value.random_state):
         stats, name = sys.modules["scipy.stats"], value.name
         return (stats, name) if vars(stats).get(name) is value else None
@@ -82,7 +82,10 @@ def home_of(value: Any) -> tuple[Any, str] | None:
 
 @functools.lru_cache(1)
 def _markers(_module_count: int) -> dict[int, tuple[Any, str]]:
-    """Each ``object()`` of a library, by id. Its own module is listed before its users."""
+    """Finds the module and name of each library's ``object()`` sentinels, by id.
+
+    The first match wins, because the defining module precedes its importers in ``sys.modules``.
+    """
     found: dict[int, tuple[Any, str]] = {}
     for module in sys.modules.copy().values():
         if type(module) is type(sys) and definitions.is_installed(vars(module)):
@@ -101,7 +104,7 @@ def class_members(members: State) -> State:
         return {name: one for name, one in members.items() if name not in dropped}
     hash_code = getattr(members.get("__hash__"), "__code__", None)
     if hash_code and hash_code.co_filename.startswith("<attrs generated"):
-        # It holds the hash of the class's name, which differs between processes.
+        # The generated method embeds a string hash, which differs between processes.
         return {**members, "__hash__": hash_code.co_names}
     return members
 
@@ -113,39 +116,39 @@ def _ancestry(value: Any) -> list[str]:
 
 
 def _numpy_masked(array: Any) -> State:
-    """The default fill value is set when it is first asked for."""
+    """Reads the fill value from a view, since its default is set on first access."""
     mask = numpy.ma.getmaskarray(array)
     return {"data": array.data, "mask": mask, "fill_value": array.view().fill_value}
 
 
 def _scipy_tree(tree: Any) -> State:
-    """Fields 5 and 6 of each node are the addresses of its children, whose numbers follow."""
+    """Drops fields 5 and 6 of each node: child pointers, which duplicate the child indices."""
     nodes, *others = tree.__getstate__()
     return {"?": (numpy.delete(nodes.view("i8").reshape(tree.size, -1), [5, 6], axis=1), *others)}
 
 
 def _scipy_spline(spline: Any) -> State:
-    """FITPACK's arrays are longer than what it has filled in, and the rest is not initialized."""
+    """Drops the uninitialized ends of FITPACK's arrays."""
     knots, coefficients, degree = spline._eval_args
     used = (knots, coefficients[: len(knots) - degree - 1], degree)
     return {"_data": (*spline._data[:8], spline._data[10]), "_eval_args": used}
 
 
 def _matplotlib_colors(colormap: Any) -> State:
-    """The table is made on first use, and some notebooks then edit it."""
+    """Builds the lookup table, which is created on first use and may have been edited."""
     copy = colormap.copy()
     copy(0.0)
     return {"_lut": copy._lut}
 
 
 def _sklearn_tree(tree: Any) -> State:
-    """A tree of nearest neighbours counts its queries."""
+    """Drops the query counters of a nearest-neighbour tree."""
     state = tree.__getstate__()
     return {"?": (*state[:7], *state[11:])}
 
 
 def _pandas_frame(frame: Any) -> State:
-    """How pandas arranges columns in memory depends on how a frame was made."""
+    """Hashes column by column, since the memory layout depends on how a frame was built."""
     columns = [_pandas_values(column) for _, column in frame.items()]
     named = {f"[{name!r}]": one for name, one in zip(frame.columns, columns, strict=True)}
     has_names = len(named) == len(columns) and all(type(one) is str for one in frame.columns)
@@ -177,14 +180,14 @@ def _pandas_values(values: Any) -> Any:
 
 
 def _pandas_array(array: Any) -> State:
-    """Its memory may have any content where values are missing, and Arrow's may be in pieces."""
+    """Hashes values, since memory is arbitrary at missing entries and Arrow's may be chunked."""
     if hasattr(array, "_ndarray"):
         return {"dtype": array.dtype, "?": array._ndarray}
     return {"dtype": array.dtype, "?": array.tolist()}
 
 
 def _xarray_variable(variable: Any) -> State:
-    """Using a variable of an opened dataset loads it. Reading a selection of it does not."""
+    """Reads a small lazy variable through a selection, which leaves the original unloaded."""
     data = variable._data
     if type(data).__name__ == "MemoryCachedArray" and variable.nbytes <= LAZY_BYTES:
         data = variable[...].values
@@ -193,7 +196,7 @@ def _xarray_variable(variable: Any) -> State:
 
 
 def _xarray_file(manager: Any) -> State:
-    """Its lock and its key in xarray's cache are random."""
+    """Drops the file manager's lock and cache key, which are random."""
     return {"?": manager.__getstate__()[:4]}
 
 
@@ -203,7 +206,7 @@ def _pydantic_model(model: Any) -> State:
 
 
 def _torch_tensor(tensor: Any) -> State | None:
-    """A tensor's pickle holds the address of its memory."""
+    """Hashes a tensor's content, since its pickle contains a memory address."""
     torch = sys.modules["torch"]
     plain = tensor.detach().cpu()
     if tensor.is_quantized or tensor.is_nested:
@@ -219,9 +222,9 @@ def _torch_tensor(tensor: Any) -> State | None:
 
 
 def _h5py_object(opened: Any) -> State:
-    """Each call opens the file again, which makes it one of that call's watched files."""
+    """Identifies an object by file and name. Each call reopens the file, which tracks changes."""
     path = h5py_path(opened)
-    # Workers see neither the files that HDF5 opens by itself, nor temporary folders and caches.
+    # Include versions of the files that workers do not track: linked, temporary and cached files.
     unwatched = set(_linked_files(opened, set()))
     if not program("places").Places([os.getcwd()]).is_users_data(os.path.abspath(path)):
         unwatched.add(path)
@@ -234,7 +237,7 @@ def _h5py_object(opened: Any) -> State:
 
 
 def _linked_files(opened: Any, seen: set[Any]) -> Iterator[str]:
-    """The places where the sources of virtual datasets and external links may be."""
+    """Yields the possible paths of the files behind virtual datasets and external links."""
     h5py = sys.modules["h5py"]
     if opened.id in seen:
         return
@@ -283,12 +286,12 @@ _RULES: dict[str, Callable[[Any], State | None]] = {
     "numba.Dispatcher": lambda jitted: {"py_func": jitted.py_func, "?": jitted.targetoptions},
 }
 
-#: Replace attributes of a pickled state that are filled in when they are first used.
+#: Replacements for unstable attributes of a pickled state, such as those filled in on first use.
 _CORRECTIONS: dict[str, Callable[[Any], State]] = {
     "scipy.UnivariateSpline": _scipy_spline,
     "matplotlib.Colormap": _matplotlib_colors,
     "xarray.Dataset": lambda data: {"_attrs": data.attrs, "_encoding": data.encoding},
-    # This is the name of the class together with its address.
+    # `cls_ref` contains the address of the class.
     "pydantic.Decorator": lambda _: {"cls_ref": None},
 }
 

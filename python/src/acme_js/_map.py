@@ -23,7 +23,7 @@ from acme_js._run import Results, Run
 if TYPE_CHECKING:
     from acme_js._objects import PickledMap
 
-#: They mean nothing without files, where ACME ignores them too.
+#: Options that are ignored when no files are written, as in ACME.
 _OF_FILES = ("outputDir", "resultShape", "resultDtype", "cleanupThresholdDays")
 
 
@@ -62,10 +62,11 @@ class ParallelMap:
         self._seed = _new_seed()
 
     def compute(self, debug: bool = False, **options: Any) -> Any:
-        """Makes the calls that have no result yet, and returns the paths of the results.
+        """Runs the calls that have no result yet, and returns the paths of the results.
 
-        With ``write_worker_results=False`` it returns the values. So it does with ``debug=True``,
-        which makes the calls here, one after the other, and stores nothing; ``redo`` selects some.
+        With ``write_worker_results=False`` it returns the values instead. ``debug=True`` also
+        returns the values: it runs the calls one by one in this process and stores nothing. Use
+        ``redo`` to debug only some calls.
         """
         if debug:
             options = self._with({**self._last_options, **options}, "compute()")
@@ -84,7 +85,7 @@ class ParallelMap:
             self.results_container = answer["container"]
             return answer["computed"]
         for_memory = {k: one for k, one in for_node(options, calls).items() if k not in _OF_FILES}
-        # As in ACME, a function that is told its number saves its results itself.
+        # As in ACME, a function that takes `taskID` saves its own results.
         for_memory["output"] = "memory" if calls is self._calls else "none"
         self._seed = for_memory.setdefault("seed", _new_seed())
         events: list[Event] = []
@@ -92,10 +93,10 @@ class ParallelMap:
         return self._collect(events, options) if calls is self._calls else None
 
     def debug(self, position: int) -> Any:
-        """Makes the call of ``results[position]`` here, so that ``%debug`` and breakpoints work.
+        """Runs the call at ``position`` in this process, so that ``%debug`` and breakpoints work.
 
-        As on a worker, it gets its ``ACME_SEED`` and copies of its arguments and variables. Its
-        value is returned, and not stored.
+        As on a worker, the call gets its ``ACME_SEED`` and copies of its arguments and variables.
+        Its result is returned but not stored.
 
         >>> pmap.debug(5)  # doctest: +SKIP
         """
@@ -106,7 +107,7 @@ class ParallelMap:
         return self._call_here(self._with(self._last_options, "debug()"), position)[0]
 
     def detach(self, **options: Any) -> Run:
-        """Submits the calls to go on without Python. :func:`open_run` finds them again later."""
+        """Starts a run that continues after Python exits. Reopen it with :func:`open_run`."""
         options = self._with(options, "detach()", OF_DETACH)
         if not options.get("write_worker_results", True):
             raise ValueError("a detached run keeps its results in files: write_worker_results=True")
@@ -116,7 +117,7 @@ class ParallelMap:
         return self.run
 
     def plan(self, **options: Any) -> dict[str, Any]:
-        """What ``update=True`` would keep and compute, and why. Changes nothing."""
+        """Returns what ``update=True`` would keep and compute, and why. Changes nothing."""
         options = self._with(options, "plan()")
         return self._submit("plan", self._calls, options, for_node(options, self._calls))
 
@@ -133,7 +134,7 @@ class ParallelMap:
 
     @property
     def results(self) -> Results | list[Any]:
-        """What the calls have returned, with their Python types, in the order of the inputs."""
+        """The results of the calls, with their Python types, in the order of the inputs."""
         return self.run.results if self._values is None else self._values
 
     @property
@@ -149,7 +150,7 @@ class ParallelMap:
         return self.run.report(file)
 
     def cleanup(self) -> None:
-        """Does nothing: a map's jobs end with it, and its local workers when they stay idle."""
+        """Does nothing: jobs end with their map, and idle local workers exit by themselves."""
 
     def __enter__(self) -> ParallelMap:
         return self
@@ -167,7 +168,7 @@ class ParallelMap:
         return checked({"python": sys.executable, **self._options, **options})
 
     def _is_defined(self) -> bool:
-        """Whether the function's name still means it, in the notebook or module that made it."""
+        """Whether the function's name still refers to it in its notebook or module."""
         return getattr(self.func, "__globals__", {}).get(self._name, self.func) is self.func
 
     def _with_task_ids(self) -> Calls:
@@ -204,10 +205,10 @@ class ParallelMap:
         options: dict[str, Any],
         on_value: Callable[[Event], None] | None = None,
     ) -> Any:
-        """``given`` has the options under their Python names, and ``options`` those for Node."""
+        """Sends the map. ``given`` has the Python options, and ``options`` those for Node."""
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
         self._warn_if_redefined()
-        # Node starts while NumPy is imported and the fingerprints are made.
+        # Connect first, so that Node starts while NumPy is imported and fingerprints are computed.
         with contextlib.ExitStack() as ending:
             if options.get("stopClient") is True:
                 ending.callback(_pool.close_idle)
@@ -238,7 +239,8 @@ class ParallelMap:
                 from acme_js._call_source import show_calls_as_python
 
                 show_calls_as_python(error, self.func, self._name, calls)
-                # After a refusal the folder holds the results of other code or inputs.
+                # Adopt the run only if calls have ended. If the map was rejected, the folder holds
+                # the results of other code or inputs.
                 if run and (display.progress.get("done") or display.progress.get("failed")):
                     self._run = run._pinned(connection if connection.is_open else None)
                     self.results_container = run.results_container
@@ -274,7 +276,7 @@ class ParallelMap:
         return [stacked, *others] if others else stacked
 
     def _call_here(self, options: dict[str, Any], position: int | None) -> list[Any]:
-        """Makes one call as a worker would, or else all calls or those of ``redo`` as a loop."""
+        """Runs one call in isolation or, without a position, the selected calls as a loop."""
         __tracebackhide__ = True
         from acme_js._here import LocalCalls
 
@@ -283,7 +285,7 @@ class ParallelMap:
         request = {"op": "variables", "count": calls.count, "seed": seed, **self._place(options)}
         found = None
         with _pool.borrowed() as connection:
-            # What cannot be sent to workers can still be called here.
+            # A map that cannot be pickled can still run in this process.
             with contextlib.suppress(TypeError):
                 pickled = self._pickled(calls, options, connection)
                 found, request["map"] = pickled.found, pickled.request
@@ -311,7 +313,7 @@ class ParallelMap:
 
 
 def _new_seed() -> int:
-    """Leaves the global generator as it is."""
+    """Returns a random seed without advancing the global generator."""
     return random.Random().getrandbits(31)
 
 
@@ -335,7 +337,7 @@ def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
 
 @contextlib.contextmanager
 def _connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
-    """That of the running workers, if the map can use them; else one of the pool."""
+    """Yields the current cluster's connection if it is free, and otherwise a pooled one."""
     kept = _clusters.current() if op == "compute" else None
     if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):
         warn("the map starts its own workers: it does not use Dask's client")

@@ -1,6 +1,6 @@
-"""Compares a loaded module of the user's with its file, which is what workers import.
+"""Compares a loaded user module with its file, which is what workers import.
 
-Nothing of the file is run: importing it again could take minutes, or write files.
+The file is never executed, since importing it again could take minutes or write files.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from typing import Any
 from acme_js import _bytecode
 from acme_js._programs import definitions
 
-#: So many parsed files are remembered.
+#: How many parsed files are cached.
 FILES_MAX = 2000
 #: A file server's clock may be behind by this much.
 CLOCK_SLACK_SECONDS = 600
@@ -41,7 +41,7 @@ _PLAIN_NODES = (
 
 
 class ModuleFile:
-    """The present text of a module."""
+    """The current source of a module."""
 
     def __init__(self, path: str, changed: float) -> None:
         self._path = path
@@ -95,7 +95,7 @@ class ModuleFile:
         last = name.rpartition(".")[2]
         forms = {last, name, f"cls.{last}", f"type(self).{last}"}
         uses = [one for one in nodes if last == getattr(one, "id", getattr(one, "attr", None))]
-        # Through an instance, only a list or dict of its class can be changed.
+        # An access through an instance can change a class attribute only if that is mutable.
         if "." not in name or not isinstance(written, (list, dict, set)):
             uses = [one for one in uses if ast.unparse(one) in forms]
         changes = 0
@@ -199,7 +199,7 @@ def _is_setter(statement: ast.AST, parents: dict[ast.AST, ast.AST]) -> bool:
 
 
 def _cached_code(module: Any) -> Any:
-    """The bytecode that Python has written or found valid when it imported the module."""
+    """Returns the module's cached bytecode from its import, or None if that is unreliable."""
     with contextlib.suppress(OSError, ValueError, EOFError):
         path = pathlib.Path(importlib.util.cache_from_source(module.__file__))
         if not sys.dont_write_bytecode and os.access(path.parent, os.W_OK):

@@ -15,17 +15,17 @@ _OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "__main__", "__mp_main__"
 
 
 class UsersModules:
-    """Paths are relative inside the working directory, so that the project can be moved."""
+    """The user's modules. Paths in the working directory are relative, so projects can move."""
 
     def __init__(self) -> None:
-        #: Those on ``sys.path`` that the interpreter of a worker would not have by itself.
+        #: The folders on ``sys.path`` that a worker's interpreter would not have by default.
         self.folders = _users_folders()
         places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
         self._places = places
         #: The source files, by module name.
         self.files: dict[str, str] = {}
         for name, module in sys.modules.copy().items():
-            # Any other way of asking would load a lazy module.
+            # Read __dict__ directly, since normal attribute access would load a lazy module.
             is_module = issubclass(type(module), types.ModuleType)
             scope = object.__getattribute__(module, "__dict__") if is_module else {}
             path = scope.get("__file__")
@@ -33,14 +33,14 @@ class UsersModules:
                 is_ours = name.partition(".")[0] in _OWN_PACKAGES
                 if not is_ours and places.is_users_module(os.path.abspath(path)):
                     self.files[name] = portable_path(path)
-        #: Those that an import would not find now, because they were loaded by their path, or
-        #: because the working directory or ``sys.path`` has changed since.
+        #: The modules that an import would not find now, because they were loaded by path, or
+        #: because the working directory or ``sys.path`` has changed.
         self.pinned = {k: path for k, path in self.files.items() if not _is_found(k, path)}
 
     def search_imports(self, names: list[str]) -> dict[str, Any] | None:
-        """What ``check.py`` would find in a new process for a function that imports these modules.
+        """Runs the import search of ``check.py`` in this process, starting from these modules.
 
-        Returns None if a finder fails here, which leaves the search to such a process.
+        Returns None if a finder fails, in which case ``check.py`` does the search in a new process.
         """
         name, file = "pickled function", "<pickled function>"
         text = "".join(f"import {one}\n" for one in names)
@@ -59,9 +59,9 @@ class UsersModules:
         return {"python": sys.executable, "cwd": os.getcwd(), "modules": search.modules()}
 
     def home_of(self, value: Any) -> tuple[Any, str] | None:
-        """The module and name of a marker or settings object that a module of the user's makes.
+        """Returns the module and name of a sentinel or settings object created by a user module.
 
-        That module's code has to get the same object as the notebook's code.
+        On a worker, that module and the notebook's code must see the same object.
         """
         kind = type(value)
         if kind is not object and kind.__module__ not in self.files:
@@ -76,7 +76,7 @@ class UsersModules:
         return None
 
     def name_of(self, value: Any) -> str | None:
-        """The dotted name of a module of the user's, or of an object that one of them holds."""
+        """Returns the dotted name of a user module, or of an object in such a module."""
         if isinstance(value, types.ModuleType):
             return value.__name__ if value.__name__ in self.files else None
         if isinstance(value, type) and value.__module__ in self.files:

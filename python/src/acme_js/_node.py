@@ -73,7 +73,7 @@ def find_node() -> str:
 
 def find_program(package: str, program: str) -> str:
     """The path of ``bin/<program>`` in the npm package ``@acme/<package>``."""
-    # The second is for `pip install -e`, and for python/src on the PYTHONPATH.
+    # The second location supports `pip install -e` and python/src on PYTHONPATH.
     for packages in (_PACKAGE / "node_modules/@acme", _PACKAGE.parent.parent.parent / "packages"):
         if (packages / package / "dist/bundle/cli.js").exists():
             return str(packages / package / "bin" / program)

@@ -19,16 +19,16 @@ from acme_js._fingerprint import Fingerprint, Fingerprints
 from acme_js._labels import describe_arguments
 from acme_js._programs import program
 
-#: Of the archive and the fingerprints. Version 0.3.0 did not state one.
+#: The format version of the archive and fingerprints. Release 0.3.0 did not record one.
 FORMAT = 2
-#: A captured variable of more is named in a warning.
+#: A captured variable larger than this causes a warning.
 CAPTURED_BYTES = 100_000_000
-#: A longer text is pickled like any other object.
+#: Longer strings are pickled instead of being written as literals.
 LITERAL_CHARS = 200
 
 
 class PickledMap:
-    """``initializer`` is that function, or None, and its arguments."""
+    """A fingerprinted map. ``initializer`` is a pair: a function or None, and its arguments."""
 
     def __init__(
         self, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
@@ -36,7 +36,7 @@ class PickledMap:
         self._function, self._name, self._calls = function, name, calls
         self._initializer = initializer
         self.found = found = Fingerprints()
-        #: For the user, before the first call.
+        #: The warnings to show before the first call.
         self.warnings: list[str] = []
         self._code_parts = found.parts({name: function, **self._initializer_roots()})
         self._references = self._refer_to_arguments()
@@ -75,7 +75,7 @@ class PickledMap:
     def _initializer_roots(self) -> dict[str, Any]:
         initializer, args = self._initializer
         if isinstance(initializer, types.FunctionType):
-            # The kernel's own values of these, such as an open connection, are of no concern.
+            # Do not send the globals that the initializer sets, such as an open connection.
             names = _bytecode.assigned_first(initializer.__code__)
             self.found.initialized.update((id(initializer.__globals__), name) for name in names)
         return {} if initializer is None else {"the initializer": initializer, "initargs": args}
@@ -106,7 +106,7 @@ class PickledMap:
                     if id(value) not in known:
                         known[id(value)] = self.found.of(name, value, shared)
                     alone = known[id(value)]
-                    # An optimizer, for example, holds the parameters of the model beside it.
+                    # Arguments may share objects, as an optimizer shares its model's parameters.
                     linked = [x for x in earlier if not x.marks.keys().isdisjoint(alone.marks)]
                     earlier.append(self.found.of(name, value, shared + linked) if linked else alone)
                 references[name].append(reference or f"#{earlier[-1].digest}")
@@ -133,7 +133,7 @@ class PickledMap:
         }
 
     def continue_from(self, stored: dict[str, Any] | None) -> None:
-        """Lets the map match a run that version 0.3.0 has begun, if ``stored`` describes one."""
+        """Adds the old fingerprints needed to resume a run that version 0.3.0 started."""
         if stored is None or ("format" in stored and "migration" not in stored):
             return
         old = _fingerprint_0_3.Fingerprints()
@@ -141,7 +141,7 @@ class PickledMap:
         for name, references in self._references.items():
             pairs = zip(references, self._calls.columns[name].values, strict=True)
             former["references"][name] = [_former_reference(old, *pair) for pair in pairs]
-        # That version did not compare the contents of a module that was loaded by its path.
+        # Version 0.3.0 did not compare the contents of a module that was loaded by path.
         modules = [x for x in self.found.definitions.values() if isinstance(x, types.ModuleType)]
         if self._initializer[0] is None and not any(map(_fingerprint_0_3.is_imported, modules)):
             try:
@@ -161,7 +161,7 @@ class PickledMap:
         self.request["former"] = former
 
     def _drop_settings(self, example: str) -> None:
-        """The calls that remain are made like those whose results the run already has."""
+        """Omits library settings, so that the remaining calls match the existing results."""
         self._pickled["parts"] = self._code_parts
         for name, values in list(self._settings.items()):
             if any(map(program("settings").LIBRARIES[name].counts, values)):
@@ -179,7 +179,7 @@ class PickledMap:
 
 
 def _literal(value: Any) -> str | None:
-    """The reference of a value that needs no pickle."""
+    """Returns a simple value's inline reference, or None if the value needs a pickle."""
     kind = type(value)
     if kind in (type(None), bool) or (kind is float and math.isfinite(value)):
         return f"={value!r}"
@@ -195,7 +195,7 @@ def _former_reference(old: _fingerprint_0_3.Fingerprints, reference: str, value:
     try:
         return f"#{old.of('', value)}" if reference[0] == "#" else reference
     except TypeError:
-        # That version refused such a value, so no run of it has one.
+        # Version 0.3.0 rejected such values, so its runs cannot contain one.
         return reference
 
 

@@ -1,6 +1,6 @@
-"""The processes of ``acme serve`` that stay between the maps and reads of this process.
+"""A pool of ``acme serve`` processes, reused across maps and reads to keep local workers warm.
 
-There is one, unless several threads need one at the same time. It keeps its local workers warm.
+It has a single process unless several threads need one at the same time.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Iterator
 
 from acme_js._connection import Connection, surroundings
 
-#: So many stay after threads have used them side by side.
+#: The maximum number of processes kept after concurrent use.
 KEPT_MAX = 4
 
 _lock = threading.Lock()
@@ -22,7 +22,7 @@ _connections: list[Connection] = []
 
 @contextlib.contextmanager
 def borrowed(starts_workers: bool = False) -> Iterator[Connection]:
-    """A connection that no other thread uses meanwhile. A new map gets the present environment."""
+    """Lends a connection to this thread. For a new map, its environment must be up to date."""
     connection = _take_idle()
     while connection and starts_workers and connection.surroundings != surroundings():
         connection.close()
@@ -43,7 +43,7 @@ def borrowed(starts_workers: bool = False) -> Iterator[Connection]:
 
 
 def close_idle() -> bool:
-    """Ends the processes that no thread uses, with their workers. Says whether there were any."""
+    """Stops the unused processes and their workers. Returns whether there were any."""
     idle = list(iter(_take_idle, None))
     for connection in idle:
         connection.close()
@@ -52,13 +52,13 @@ def close_idle() -> bool:
 
 def _take_idle() -> Connection | None:
     with _lock:
-        # One whose workers were asked to stay now belongs to a `Cluster`.
+        # A connection with persistent workers now belongs to a `Cluster`, so drop it.
         _connections[:] = [one for one in _connections if one.is_open and one.cluster is None]
         return next((one for one in _connections if one.in_use.acquire(blocking=False)), None)
 
 
 def _forget() -> None:
-    """A forked process must not use its parent's pipes."""
+    """Empties the pool in a forked child, which must not use its parent's pipes."""
     global _lock
     _lock = threading.Lock()
     _connections.clear()

@@ -18,7 +18,7 @@ _package.__path__ = [str(FOLDER)]
 
 
 def program(name: str) -> Any:
-    """A file of ``packages/python/texts``, as a module of the package that workers have too."""
+    """Imports a file of ``packages/python/texts`` under the same name as on workers."""
     return importlib.import_module(f"_acme.{name}")
 
 

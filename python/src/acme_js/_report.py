@@ -1,4 +1,4 @@
-"""The report of a run as Python holds it: a path that a notebook shows as the page."""
+"""The path of a run's report, which a notebook displays inline."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ FRAME_PIXELS = 800
 
 
 class Report:
-    """An HTML file that :meth:`Run.report` has written. As the value of a cell, it shows itself."""
+    """An HTML file written by :meth:`Run.report`. A notebook displays it inline."""
 
     def __init__(self, path: str) -> None:
         self.path = path
@@ -24,7 +24,7 @@ class Report:
         return f"<Report in {self.path}>"
 
     def _repr_html_(self) -> str:
-        # The page itself rather than a link: Jupyter serves only the files below its own folder.
+        # Embed the page instead of linking it: Jupyter serves only files below its own folder.
         page = html.escape(pathlib.Path(self.path).read_text(encoding="utf-8"))
         return (
             f'<iframe title="report" sandbox="allow-scripts allow-downloads" srcdoc="{page}" '

@@ -1,4 +1,4 @@
-"""A run folder from Python: its state, table and results, and waiting, cancelling and resuming."""
+"""Reads a run's state, table and results, and waits for, cancels or resumes the run."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from acme_js._errors import warn
 from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
 
-#: Results that are asked for at once while iterating.
+#: How many results are requested at once while iterating.
 VALUES_AT_ONCE = 1000
 
 _OF_RESUME = {"n_workers", "partition", "mem_per_worker", "setup_timeout", "verbose", "logfile"}
@@ -39,7 +39,7 @@ def open_run(
 
 
 class Run:
-    """A run folder; made by :func:`open_run`. It shows what the folder holds now."""
+    """A live view of a run folder, returned by :func:`open_run`."""
 
     def __init__(self, folder: str, name: str | None, trust: bool = False) -> None:
         self.folder = folder
@@ -57,7 +57,7 @@ class Run:
 
     @property
     def results(self) -> Results:
-        """What the calls have returned, in the order of the inputs."""
+        """The results of the calls, in the order of the inputs."""
         return Results(self)
 
     def table(self) -> Any:
@@ -117,13 +117,13 @@ class Run:
         return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
 
     def _pinned(self, connection: Connection | None = None) -> Run:
-        """From now on it raises rather than show the results of another function or inputs."""
+        """Pins the run's version, so that reads raise if its function or inputs later change."""
         ask = {"op": "version", **self._which}
         self._which["version"] = connection.ask(ask, Display()) if connection else self._read(ask)
         return self
 
     def _work(self, request: dict[str, Any], display: Display) -> Any:
-        """In a process of its own: a wait cannot be cancelled, nor JavaScript be unloaded."""
+        """Uses a fresh server, since a wait cannot be cancelled and modules cannot be unloaded."""
         with contextlib.closing(Connection()) as connection:
             return connection.ask({**request, **self._which}, display)
 
@@ -135,7 +135,7 @@ class Run:
 
 
 class Results:
-    """Reads each result when it is asked for. One that is missing or has failed raises."""
+    """A lazy sequence of results. Accessing a missing or failed result raises an error."""
 
     def __init__(self, run: Run) -> None:
         self._run = run

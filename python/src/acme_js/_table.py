@@ -6,12 +6,12 @@ from typing import Any
 
 import pandas
 
-#: A float holds every integer up to this.
+#: Floats represent every integer up to this exactly.
 EXACT_INTEGERS = 2**53
 
 
 def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) -> Any:
-    """A row lacks the fields that its call does not have, such as the results of a failed call."""
+    """Builds the frame. Rows may lack fields, such as the results of a failed call."""
     fields = set(columns[1 : columns.index("status")])
     series = {}
     for name in columns:
@@ -21,17 +21,18 @@ def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) 
         series[name] = pandas.Series([row.get(name, gap) for row in rows], dtype=dtype)
     frame = pandas.DataFrame(series)
     if frame["call"].tolist() != list(range(len(rows))):
-        # An update has moved calls. Whichever number is taken from a row must find its result.
+        # After an update, call numbers may differ from positions. Put the position in `call`, so
+        # that it indexes `results`, and the number in `task_id`.
         frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
         frame["call"] = range(len(rows))
     return frame
 
 
 def _dtype(values: list[Any], has_gaps: bool, is_input: bool) -> str | None:
-    """Returns None where pandas infers a type that changes no value.
+    """Chooses a column's dtype, or returns None if pandas can infer one without changing values.
 
-    An input may be passed to the function again, so None stays None. Results are sorted and
-    averaged, so numbers among which there is a None get one of pandas' nullable types.
+    Inputs may be passed to the function again, so None stays None. Results are sorted and averaged,
+    so numeric results that include None get a nullable dtype.
     """
     kinds = {type(one) for one in values if one is not None}
     has_none = None in values

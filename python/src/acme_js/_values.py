@@ -1,4 +1,4 @@
-"""Makes the value of a call again from what ``acme serve`` has read."""
+"""Rebuilds a call's result from the data that ``acme serve`` has read."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _PYTHON_TYPES = {kind.__name__: kind for kind in (bool, int, float, complex, str
 
 
 class Values:
-    """Serves one request, during which the classes of the notebook do not change."""
+    """Decodes the results of one request, during which the notebook's classes cannot change."""
 
     @functools.cached_property
     def fingerprints(self) -> Fingerprints:
@@ -33,7 +33,7 @@ class Values:
         return _fingerprint_0_3.Fingerprints()
 
     def of(self, event: dict[str, Any]) -> Any:
-        # Either the user's own pickle, which is sent only if it is trusted, or one that acme made.
+        # This pickle is safe: acme either created it, or sent it only because the run is trusted.
         value = _Unpickler(event["pickle"], self, is_trusted=True).load()
         if event.get("recipe") is None:
             return value
@@ -73,7 +73,7 @@ class _Unpickler(pickle.Unpickler):
         return found
 
     def _own_class(self, name: str, fingerprint: str) -> type | None:
-        """The class of a cell, if it is the one that made the result. It is left as it is."""
+        """Returns the notebook's class if its fingerprint matches, so it is reused unmodified."""
         kind: Any = sys.modules["__main__"]
         for part in name.split("."):
             kind = getattr(kind, part, None)
@@ -89,7 +89,7 @@ class _Unpickler(pickle.Unpickler):
 
 
 def _qualified_name(skeleton: Sequence[Any]) -> str:
-    """From the arguments with which cloudpickle makes an empty class or enum."""
+    """Extracts a class's name from the arguments of cloudpickle's ``_make_skeleton_*``."""
     _, name, _, members, *_ = skeleton
     return members.get("__qualname__", name)
 
