@@ -20,7 +20,7 @@ from acme_abcpy._world import join_world
 from acme_dask import LocalCluster
 
 JOIN_TIMEOUT_S = 120
-"""For all ranks to connect, once each of them has called ``Backend()``."""
+"""How long to wait for all ranks to connect, once each of them has called ``Backend()``."""
 
 # The order matters: under mpirun in a SLURM job, SLURM's variables do not describe the ranks.
 _SIZE_VARIABLES = ("OMPI_COMM_WORLD_SIZE", "PMI_SIZE", "SLURM_STEP_NUM_TASKS")

@@ -16,7 +16,7 @@ from acme_dask._command import scheduler_command
 from acme_dask._scheduler import POLL_INTERVAL_S, Scheduler
 
 LEAVE_TIMEOUT_S = 5
-"""For a retired worker to tell its nanny that it closes."""
+"""How long to wait for a retired worker to notify its nanny that it is closing."""
 
 _DASKS_SIGNATURE = inspect.signature(distributed.LocalCluster)
 
@@ -71,7 +71,7 @@ class LocalCluster(distributed.LocalCluster):
         await super()._correct_state_internal()
 
     async def _retire(self, names: list[Any]) -> None:
-        """Moves their results to other workers, and waits until the retired ones are closing."""
+        """Moves these workers' results elsewhere, and waits until the workers are closing."""
         retired = await self.scheduler_comm.retire_workers(names=names, close_workers=True)
         # A worker stays if no other can take its results. `adapt` retires workers beforehand.
         staying = self.observed - {worker["name"] for worker in retired.values()}

@@ -27,10 +27,10 @@ from acme_dask._command import SchedulerError, scheduler_command
 
 START_TIMEOUT_S = 120
 CLOSE_TIMEOUT_S = 5
-"""Then it is killed. At the end of a program, Dask waits 10 s for a whole cluster."""
+"""The wait before the scheduler is killed. At exit, Dask allows 10 s for a whole cluster."""
 POLL_INTERVAL_S = 0.01
 REPORTED_LINES = 20
-"""Of the scheduler's output, in the error for a failed start."""
+"""How many lines of the scheduler's output the error for a failed start includes."""
 
 # Use Dask's logger name, which programs and `silence_logs` configure.
 logger = logging.getLogger("distributed.scheduler")
@@ -57,9 +57,9 @@ class Scheduler(ProcessInterface):
 
     address: str | None
     dashboard_link: str
-    """Opens the dashboard, and contains its token; empty if there is none."""
+    """The dashboard's URL with its token; empty if there is no dashboard."""
     cluster_name: str
-    """For ``acme status NAME``, ``acme-worker --cluster NAME`` and ``Client.connect({name})``."""
+    """The name to pass to ``acme status``, ``acme-worker --cluster`` and ``Client.connect``."""
 
     def __init__(
         self,
