@@ -469,7 +469,7 @@ export class Client {
 displayAs(Client, ({ schedulerAddress, isOpen, session, dashboardLink: link }) => ({
   name: "Client",
   summary: `${schedulerAddress}${isOpen ? "" : ", closed"}`,
-  rows: { "calls that go on": session.pending },
+  rows: { "pending calls": session.pending },
   link,
 }));
 

@@ -45,7 +45,7 @@ function document(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
     throw malformed(cause.message, cause);
   }
   if (value instanceof Map) return value;
-  throw malformed("it is no map");
+  throw malformed("it is not a map");
 }
 
 function malformed(why: string, cause?: unknown): PythonError {

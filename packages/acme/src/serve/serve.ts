@@ -108,7 +108,7 @@ class Session {
       case "interrupt":
         return this.release();
       default:
-        throw new ArgumentError("the line is no request: see docs/reference/serve.md");
+        throw new ArgumentError("the line is not a valid request: see docs/reference/serve.md");
     }
   }
 

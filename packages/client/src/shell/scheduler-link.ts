@@ -158,7 +158,7 @@ export class SchedulerLink {
     const keep = this.#client?.isOfTask === true && !this.isDask;
     this.#stream.push({ op: "close-client", ...(keep ? { keep } : {}) });
     const timer = new Timer(
-      () => this.abort("the scheduler did not say goodbye"),
+      () => this.abort("the scheduler did not confirm the close"),
       clientLimits.closeMs,
     );
     if (keep && (await this.#left())) this.#keep();
@@ -187,7 +187,7 @@ export class SchedulerLink {
     if (kept === undefined) return;
     SchedulerLink.#kept = undefined;
     kept.timer.clear();
-    void kept.link.#stream.close({ reason: "no further client came" });
+    void kept.link.#stream.close({ reason: "the idle connection expired" });
   }
 
   abort(reason: string): void {

@@ -81,7 +81,7 @@ export class UnfoldedReader {
     const offsets = words(offsetBytes);
     const count = offsets.length - 1;
     for (let i = 0; i < count; i++) {
-      if ((offsets[i + 1] as number) < (offsets[i] as number)) throw malformed("offsets go back");
+      if ((offsets[i + 1] as number) < (offsets[i] as number)) throw malformed("offsets decrease");
     }
     if (count < 0 || (offsets[count] as number) > bytes.byteLength) {
       throw malformed("a slab is shorter than its offsets say");
@@ -180,7 +180,7 @@ function withPickles(value: unknown): unknown {
 function document(bytes: Uint8Array | undefined, keepsFloats = false): Document {
   const value = bytes === undefined ? null : decodeMessage([bytes], keepsFloats);
   if (value instanceof Map) return value as unknown as Document;
-  throw malformed("a piece of it is no map");
+  throw malformed("a piece of it is not a map");
 }
 
 function failureOf(from: Document): UnfoldFailure {

@@ -93,7 +93,7 @@ export function readPickle(
   const machine = new Machine(pickle, buffers, keepsFloats);
   const { source } = machine;
   while (machine.result === undefined) {
-    if (source.isAtEnd) throw new PickleFormatError("the end comes too early", source.offset);
+    if (source.isAtEnd) throw new PickleFormatError("unexpected end of data", source.offset);
     const opcode = source.u8();
     const action = actions[opcode];
     if (action === undefined) throw source.error(`opcode 0x${opcode.toString(16)} is not known`);
@@ -195,13 +195,13 @@ class Machine {
 
   get(index: number): void {
     const node = this.#memo[index];
-    if (node === undefined) throw this.source.error(`nothing was remembered as ${index}`);
+    if (node === undefined) throw this.source.error(`there is no memo entry ${index}`);
     this.push(node);
   }
 
   nextBuffer(): void {
     const buffer = this.#buffers[this.#nextBuffer];
-    if (buffer === undefined) throw this.source.error("a buffer that did not come with it");
+    if (buffer === undefined) throw this.source.error("a missing out-of-band buffer");
     this.#nextBuffer += 1;
     this.push(buffer);
   }
@@ -224,7 +224,7 @@ class Machine {
     else if (target instanceof PyObject) {
       target.items ??= [];
       for (const item of items) target.items.push(item);
-    } else throw this.source.error("items for what is no list");
+    } else throw this.source.error("items added to a value that is not a list");
   }
 
   setItems(pairs: readonly PickleNode[]): void {
@@ -234,7 +234,7 @@ class Machine {
     else if (target instanceof PyObject) {
       target.entries ??= new Map();
       fill(target.entries, pairs);
-    } else throw this.source.error("keys for what is no dict");
+    } else throw this.source.error("keys set on a value that is not a dict");
   }
 
   dict(pairs: readonly PickleNode[]): void {
@@ -248,7 +248,7 @@ class Machine {
 
   global(module: PickleNode, name: PickleNode): void {
     if (typeof module !== "string" || typeof name !== "string") {
-      throw this.source.error("a name that is no text");
+      throw this.source.error("a name that is not a string");
     }
     const [current, ofCurrent] = this.protocol < 3 ? currentName(module, name) : [module, name];
     this.push(new PyGlobal(current, ofCurrent));
@@ -257,7 +257,7 @@ class Machine {
   object(made: "call" | "new"): void {
     const args = this.pop();
     const callable = this.pop();
-    if (!(args instanceof PyTuple)) throw this.source.error("arguments that are no tuple");
+    if (!(args instanceof PyTuple)) throw this.source.error("arguments that are not a tuple");
     this.push(new PyObject(made, callable, args.items));
   }
 
@@ -265,8 +265,8 @@ class Machine {
     const kwargs = this.pop();
     const args = this.pop();
     const callable = this.pop();
-    if (!(kwargs instanceof Map)) throw this.source.error("keyword arguments that are no dict");
-    if (!(args instanceof PyTuple)) throw this.source.error("arguments that are no tuple");
+    if (!(kwargs instanceof Map)) throw this.source.error("keyword arguments that are not a dict");
+    if (!(args instanceof PyTuple)) throw this.source.error("arguments that are not a tuple");
     this.push(new PyObject("new", callable, args.items, { kwargs }));
   }
 
@@ -291,13 +291,13 @@ class Machine {
   build(): void {
     const state = this.pop();
     const target = this.top();
-    if (!(target instanceof PyObject)) throw this.source.error("a state for what has none");
+    if (!(target instanceof PyObject)) throw this.source.error("state set on a non-object");
     target.state = state;
   }
 
   stop(): void {
     this.result = this.pop();
-    if (this.#stack.length > 0) throw this.source.error("something left over");
+    if (this.#stack.length > 0) throw this.source.error("values left on the stack");
   }
 }
 
@@ -365,7 +365,7 @@ class ByteSource {
   /** Reads a line and consumes its newline. */
   line(): string {
     const end = this.#bytes.indexOf(0x0a, this.offset);
-    if (end < 0) throw this.error("a line without end");
+    if (end < 0) throw this.error("an unterminated line");
     const text = this.text(end - this.offset);
     this.offset = end + 1;
     return text;
@@ -389,7 +389,7 @@ class ByteSource {
 
   #advance(length: number): number {
     const at = this.offset;
-    if (length > this.#bytes.length - at) throw this.error("the end comes too early");
+    if (length > this.#bytes.length - at) throw this.error("unexpected end of data");
     this.offset = at + length;
     return at;
   }

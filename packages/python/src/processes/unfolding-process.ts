@@ -65,7 +65,7 @@ export class PythonHelper {
   async ask(question: UnfoldQuestion, signal?: AbortSignal): Promise<Uint8Array> {
     const helper = this.#running();
     await helper.ready;
-    if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "nobody wants the answer");
+    if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "the request was cancelled");
     const leave = () => {
       if (helper.questions === 1) this.#stop(helper);
     };

@@ -263,5 +263,5 @@ function wireOf(node: PickleNode, depth: number): WireKey {
   if (node instanceof PyTuple && depth < depthMax) {
     return node.items.map((item) => wireOf(item, depth + 1));
   }
-  throw new RunSpecError("a task key is no text, number or tuple of them");
+  throw new RunSpecError("a task key is not a string, number or tuple of them");
 }

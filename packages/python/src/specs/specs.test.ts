@@ -97,7 +97,7 @@ describe("what is no run spec of a known dask", () => {
     const unknown = pyCall("dask._task_spec", "Novelty", "k");
     expect(() => readRunSpec(writePickle(unknown).bytes)).toThrow("dask's Novelty is not known");
     const key = task([pyCall("dask._task_spec", "TaskRef", new Map())]);
-    expect(() => readRunSpec(writePickle(key).bytes)).toThrow("no text, number or tuple");
+    expect(() => readRunSpec(writePickle(key).bytes)).toThrow("not a string, number or tuple");
   });
 
   it("is refused when it is endless", () => {

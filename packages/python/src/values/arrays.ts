@@ -150,7 +150,7 @@ function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
     let text = "";
     for (let at = 0; at < width; at++) {
       const code = view.getUint32((i * width + at) * 4, isLittle);
-      if (code > 0x10ffff) throw new WireFormatError(`${code} is no character`);
+      if (code > 0x10ffff) throw new WireFormatError(`${code} is not a valid code point`);
       text += String.fromCodePoint(code);
     }
     return text.replace(/\0+$/, "");

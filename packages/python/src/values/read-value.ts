@@ -77,7 +77,7 @@ function readTraceback(traceback: Serialized | Pickled | Uint8Array): string {
 function nodeOf(source: Serialized | Pickled | Uint8Array): PickleNode {
   if (source instanceof Uint8Array) return readPickle(source);
   const part = openPayload(source);
-  if (part.type !== "value") throw new WireFormatError("an exception that is no pickle");
+  if (part.type !== "value") throw new WireFormatError("an exception that is not a pickle");
   if (part.serializer === "pickle") {
     const node = nodeOfPart(part);
     return node instanceof Uint8Array ? readPickle(node) : node;
