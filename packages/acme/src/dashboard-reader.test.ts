@@ -38,7 +38,7 @@ async function cluster() {
   return { directory, asked, contact: { ...contact, address, httpPort } };
 }
 
-it("sends nothing to the port of a page that only another machine sees", async () => {
+it("sends nothing to a dashboard that is only reachable on another machine", async () => {
   const { asked, ...far } = await cluster();
   await expect(DashboardReader.open(far)).rejects.toMatchObject({
     code: "STATUS_FAILED",
@@ -47,7 +47,7 @@ it("sends nothing to the port of a page that only another machine sees", async (
   expect(asked).toEqual([]);
 });
 
-it("asks where the page is, and nowhere else when nobody answers", async () => {
+it("contacts only the dashboard's own host, even if it does not respond", async () => {
   const { asked, directory, ...found } = await cluster();
   const here = { ...found.contact, host: hostname() };
   const reader = await DashboardReader.open({ directory, contact: here });

@@ -14,7 +14,7 @@ const base = {
   isCoordinator: false,
 } as const;
 
-it("says of each job where it is, why it waits, and whose it is", () => {
+it("shows each job's nodes, reason for waiting and owner", () => {
   const jobs: ListedJobs[] = [
     {
       ...base,
@@ -48,7 +48,7 @@ it("says of each job where it is, why it waits, and whose it is", () => {
   expect(new Set(lines.map((line) => line.indexOf("one"))).size).toBe(1);
 });
 
-it("takes no job of a detached run for an orphan, although the run has no scheduler", () => {
+it("does not treat the jobs of a detached run without a scheduler as orphans", () => {
   const waiting = { ...base, name: "7", state: "PENDING", startMs: null };
   const jobs = [
     { ...waiting, cluster: "run-1" },

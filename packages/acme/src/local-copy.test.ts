@@ -30,7 +30,7 @@ function remote(): RemoteCluster {
   return { certificates, token: "a-token-from-far-away", contact, host: "login" };
 }
 
-it("is found by its name, for its owner alone, and goes", () => {
+it("creates a private copy that is found by name and can be removed", () => {
   clearName("far");
   const copy = makeLocalCopy("far", remote(), ends);
   const found = openClusterDirectory("far");
@@ -43,7 +43,7 @@ it("is found by its name, for its owner alone, and goes", () => {
   expect(existsSync(copy.folder)).toBe(false);
 });
 
-it("removes what a tunnel that is gone left, and nothing else", () => {
+it("removes only a copy left behind by a dead tunnel on this machine", () => {
   const { folder } = makeLocalCopy("far", remote(), ends);
   const mark = (pid: number, host: string) =>
     writeFileSync(join(folder, "tunnel.json"), JSON.stringify({ pid, host }), { mode: 0o600 });

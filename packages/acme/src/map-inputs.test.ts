@@ -50,7 +50,7 @@ it("reads lists", () => {
   expect(list("1.50,2", true)).toEqual(["1.50", "2"]);
 });
 
-it("blanks around values mean nothing", () => {
+it("ignores whitespace around values", () => {
   expect(list("1, 2, 3")).toEqual([1, 2, 3]);
   expect(list(" sub-01 ,sub 02, 1e21 ", true)).toEqual(["sub-01", "sub 02", "1e21"]);
   expect(list("1, 2,\n3,")).toEqual([1, 2, 3]);
@@ -103,7 +103,7 @@ it.each([
   expect(told).toEqual(warns ? [expect.stringContaining("sbatch's form is not read")] : []);
 });
 
-it("tells of a file that is given by its name alone", () => {
+it("warns about a list file that is given without @", () => {
   const told: string[] = [];
   const file = fileWith("subjects.txt", "a\nb\n");
   expect(list(file, true, (message) => void told.push(message))).toEqual([file]);
@@ -166,7 +166,7 @@ it("refuses ranges without end", () => {
   expect(() => list("0:99999999999")).toThrow("has more than 10000000 numbers");
 });
 
-it("says what to type where inputs are not equally many, and makes all combinations", () => {
+it("suggests --grid for inputs of unequal length, and builds all combinations", () => {
   const given = ["1,2", "x=3:6", "a"].map((text) => ({ text, isShared: text === "a" }));
   const read = (isGrid: boolean) => readInputs(given, { keepsTexts: false, isGrid, warn });
   expect(() => read(false)).toThrow(

@@ -92,7 +92,7 @@ it("lists clusters in columns", () => {
   );
 });
 
-it("tells a status in words", () => {
+it("formats a cluster's status", () => {
   const numbers = {
     clients: 1,
     threads: 4,

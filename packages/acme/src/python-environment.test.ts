@@ -36,7 +36,7 @@ it.each(["/tmp/plain", '/tmp/it\'s $HOME `x` "y"\n\\'])(
   },
 );
 
-it("turns encryption off again for a cluster without", () => {
+it("turns encryption off for a plaintext cluster", () => {
   expect([...environment("/tmp/x", "tcp://127.0.0.1:1")]).toEqual([
     ["DASK_SCHEDULER_ADDRESS", "tcp://127.0.0.1:1"],
     ["DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION", "False"],

@@ -26,7 +26,7 @@ function printed(name: string, before = ""): string {
   return execFileSync("sh", ["-s"], { env, input, encoding: "utf8", stdio: "pipe" });
 }
 
-it("brings a directory as it is, whatever a login script says first", () => {
+it("reads a remote directory despite output from login scripts", () => {
   const directory = made("one");
   writeContactFile(directory.files.contact, contact);
   const text = printed("one", "echo Welcome; echo 'acme-9 token'\n");

@@ -22,7 +22,7 @@ async function told(flags: Parameters<typeof resultsCommand>[1] = {}): Promise<s
   return text + lines.join("\n");
 }
 
-test("a run is told with what its calls were given, and tidied on request", async () => {
+test("the summary lists a run's inputs, and tidy removes its result files", async () => {
   const age = (subject: string, days: number) => subject.length * days;
   await new ParallelMap(age, ["s01", "s02", "Jürgen"], 7).compute({ ...quiet, outputDir: folder });
   expect(await told()).toMatch(/inputs +subject: s01, s02, Jürgen\n +days: 7\ndone +3 \(100 %\)/);
@@ -40,7 +40,7 @@ test("tidy says to keep the payload when a result is not whole in the container"
   );
 });
 
-test("fields are told by their names where a function takes them apart", async () => {
+test("the fields of a destructured argument are listed by name", async () => {
   const dose = ({ subject, mg }: { subject: string; mg: number }) => subject.length * mg;
   const given = { subject: each(["s01", "s2"]), mg: 5 };
   await new ParallelMap(dose, given).compute({ ...quiet, outputDir: folder });

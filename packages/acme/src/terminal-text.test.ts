@@ -12,7 +12,7 @@ it.each([
   expect(visible(text)).toBe(shown);
 });
 
-it("knows how much room a text takes, and cuts between characters", () => {
+it("measures display width, and truncates between characters", () => {
   expect(["abc", "größe", "数学", "👩‍🔬x", "e\u0301"].map(widthOf)).toEqual([3, 5, 4, 3, 1]);
   expect(cut("数学と計算", 5)).toBe("数学…");
   expect(cut("abc", 3)).toBe("abc");

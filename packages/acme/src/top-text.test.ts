@@ -41,7 +41,7 @@ const failure = {
 const failures: Failures = { count: 30, failures: [failure, failure] };
 const overview = { name: "lab", status, failures };
 
-it("tells true numbers, and how many are not listed", () => {
+it("shows the totals, and how many entries each truncated table has", () => {
   const lines = overviewLines(overview);
   expect(lines.slice(0, 3)).toEqual([
     "lab, up 11m 40s",

@@ -69,7 +69,7 @@ describe("calls", () => {
     expect(scheduler.runs.size).toBe(8);
   });
 
-  test("who gives a shared task up takes only its own share", async () => {
+  test("cancelling one future of a shared task does not affect the others", async () => {
     const { scheduler, client } = await start();
     scheduler.hold.add("x");
     const abort = new AbortController();
@@ -86,7 +86,7 @@ describe("calls", () => {
     expect(await answers[2]).toBe(8);
   });
 
-  test("a time limit ends the task, and a limit on what waits refuses at once", async () => {
+  test("timeLimitMs cancels the task, and maxPending rejects submissions", async () => {
     const { scheduler, client, ops } = await start();
     scheduler.hold.add("x");
     const late = client.submit(double, [4], { key: "x", timeLimitMs: 50 });
@@ -99,7 +99,7 @@ describe("calls", () => {
     expect(await client.submit(double, [4], atMost).result()).toBe(8);
   });
 
-  test("nothing stays of a long time limit once the future is released", async () => {
+  test("releasing a future clears the timer of its time limit", async () => {
     const { client } = await start();
     const setTimer = vi.spyOn(globalThis, "setTimeout");
     const clearTimer = vi.spyOn(globalThis, "clearTimeout");
@@ -113,7 +113,7 @@ describe("calls", () => {
     vi.restoreAllMocks();
   });
 
-  test("tasks that nobody waits for any more are told to the scheduler", async () => {
+  test("a task is postponed while no caller waits for its result", async () => {
     const { scheduler, client } = await start();
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
@@ -145,7 +145,7 @@ describe("calls", () => {
     expect(client.map(double, [[]])).toEqual([]);
   });
 
-  test("submit and map say what is no function or no list of arguments", async () => {
+  test("submit and map reject an invalid function or argument list", async () => {
     const { client } = await start();
     const submit = client.submit as (...args: unknown[]) => unknown;
     const call = (...args: unknown[]) => submit.apply(client, args);
@@ -284,7 +284,7 @@ describe("values", () => {
     expect(values.toSorted((a, b) => a - b)).toEqual([2, 4, 6, 8, 10]);
   });
 
-  test("a wait that has ended leaves nothing with the futures that are not done", async () => {
+  test("a finished wait leaves no listeners on pending futures", async () => {
     const { client, scheduler } = await start();
     scheduler.hold.add("slow");
     const futures = client.map(double, [[1, 2]], { key: ["slow", "quick"] });
@@ -305,7 +305,7 @@ describe("values", () => {
     expect([spy.mock.calls.length >= 3, watching.size]).toEqual([true, 0]);
   });
 
-  test("wait and asCompleted follow the order of ends", async () => {
+  test("wait and asCompleted follow completion order", async () => {
     const { client, scheduler } = await start();
     for (const key of ["a", "b", "c"]) scheduler.hold.add(key);
     const futures = client.map(double, [[1, 2, 3]], { key: ["a", "b", "c"] });
@@ -347,7 +347,7 @@ describe("giving up", () => {
     await vi.waitFor(() => expect(ops()).toContain("cancel-keys"));
   });
 
-  test("one signal for many calls, and no warning of it", async () => {
+  test("sharing a signal among many calls causes no listener warning", async () => {
     const { client } = await start();
     const warned: unknown[] = [];
     const note = (warning: Error) => void warned.push(warning.message);
@@ -373,7 +373,7 @@ describe("giving up", () => {
     expect(() => client.submit(double, [4], { signal: abort.signal })).toThrow();
   });
 
-  test("release tells the scheduler when the last handle goes, even before it was posted", async () => {
+  test("a key is released with its last future, even if one was released early", async () => {
     const { client, ops, scheduler } = await start();
     const first = client.submit(double, [1], { key: "x" });
     const second = client.submit(double, [1], { key: "x" });
@@ -408,7 +408,7 @@ describe("giving up", () => {
 });
 
 describe("connections", () => {
-  test("after a lost connection graphs and desires are told again", async () => {
+  test("the client resends its desired keys after reconnecting", async () => {
     const { client, scheduler, log } = await start();
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
@@ -425,7 +425,7 @@ describe("connections", () => {
     expect(await result).toBe(8);
   });
 
-  test("a scheduler that says goodbye is not sought again", async () => {
+  test("the client does not reconnect after the scheduler shuts down", async () => {
     const { client, scheduler } = await start();
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
@@ -470,7 +470,7 @@ describe("connections", () => {
   });
 });
 
-test("no promise is rejected behind anybody's back", async () => {
+test("ignored failures cause no unhandled rejections", async () => {
   const unhandled: unknown[] = [];
   const note = (reason: unknown) => void unhandled.push(reason);
   process.on("unhandledRejection", note);

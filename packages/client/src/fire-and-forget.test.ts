@@ -59,7 +59,7 @@ test("close() waits for what is still being packed", async () => {
   expect([...site.scheduler.runs.values()]).toEqual([1, 1, 1]);
 });
 
-test("errors that nobody else would hear of are warnings", async () => {
+test("errors of fired tasks are logged as warnings", async () => {
   await using site = await start();
   fireAndForget(site.client.submit(fail, []));
   fireAndForget(site.client.submit((() => 1) as () => unknown, [new WeakMap()] as never));

@@ -13,7 +13,7 @@ import { asCompleted, wait } from "./wait.js";
 
 const double = (x: number): number => 2 * x;
 
-test("submit, map and compute refuse an option that tasks have not, and send nothing", async () => {
+test("submit, map and compute reject an unknown option, and send nothing", async () => {
   const scheduler = await SmallScheduler.start();
   const client = await Client.connect(scheduler.address, { onLog: () => {} });
   try {

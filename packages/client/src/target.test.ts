@@ -57,7 +57,7 @@ it("prefers certificates that it is given", async () => {
   }
 });
 
-it("uses the files that dask's settings name, and tells of a key that others may read", async () => {
+it("uses the TLS files in Dask's settings, and warns about a readable key", async () => {
   const own = makeCertificates("mine");
   for (const part of ["ca", "cert", "key"] as const) {
     const file = join(folder, `${part}.pem`);

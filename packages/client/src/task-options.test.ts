@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { batchOptions, type TaskOptions } from "./task-options.js";
 
-test("options of tasks in the words of the wire", () => {
+test("converts task options to their wire format", () => {
   expect(batchOptions({})).toEqual({ constraint: null, retries: 0, userPriority: 0 });
   const options = { retries: 2, priority: -1.5, workers: "a", resources: { GPU: 0.5 }, slots: 2 };
   expect(batchOptions({ ...options, executor: "process", allowOtherWorkers: false })).toEqual({

@@ -36,7 +36,7 @@ describe("the file of a plugin that uploads one", () => {
     expect(uploadedFile(pickle)).toBeNull();
   });
 
-  it("is none of another plugin", () => {
+  it("is null for other plugins", () => {
     expect(uploadedFile(plugin("SchedulerPlugin", []))).toBeNull();
   });
 });
@@ -48,7 +48,7 @@ describe("what workers get of a plugin of the scheduler", () => {
     return [spread?.to, (callable as PyGlobal).name];
   };
 
-  it("is an installation by them, or by their nannies if they are to start again", () => {
+  it("is an install plugin for workers, or for nannies if workers must restart", () => {
     const pip = (again: boolean) => plugin("PipInstall", [["restart_workers", again]]);
     expect(made(pip(false))).toEqual(["workers", "_InstallWorkerPlugin"]);
     expect(made(pip(true))).toEqual(["nannies", "_InstallNannyPlugin"]);
@@ -60,12 +60,12 @@ describe("what workers get of a plugin of the scheduler", () => {
     expect(spreadPlugin(folder("scheduler"))).toBeNull();
   });
 
-  it("is nothing of other plugins", () => {
+  it("is null for other plugins", () => {
     expect(spreadPlugin(plugin("SchedulerPlugin", [["restart_workers", true]]))).toBeNull();
   });
 });
 
-it("takes no other function for a progress bar", () => {
+it("does not mistake other functions for a progress bar", () => {
   expect(progressWish(writePickle(pyCall("builtins", "print", 1)).bytes)).toBeNull();
   expect(progressWish(writePickle(pyGlobal("os", "system")).bytes)).toBeNull();
 });

@@ -29,7 +29,7 @@ const failure = (promise: Promise<unknown>): Promise<Error & Record<string, unkn
 const expectGone = (pid: number) =>
   expect.poll(() => isGroupThere(pid), { timeout: 15_000 }).toBe(false);
 
-it("gives each word as it is, whatever is in it", async () => {
+it("passes arguments unchanged, including shell syntax", async () => {
   const show = command("node", ["-p", "JSON.stringify(process.argv.slice(1))", "{0}", "x={1}"], {
     output: "json",
   });
@@ -77,7 +77,7 @@ it("keeps in a log what earlier calls wrote", async () => {
   expect(log).toMatch(new RegExp(`^one${heading("two")}two${heading("three")}three$`));
 });
 
-it("refuses a log that calls would write at once, and places that nothing fills", () => {
+it("rejects a log shared by several calls, and unfilled placeholders", () => {
   const refusal = (log: string, rows: unknown[], areNumbered = true) => {
     const argumentsOf = (i: number) => [rows[i]];
     const calls = { count: rows.length, argumentsOf, areNumbered };
@@ -98,7 +98,7 @@ it("refuses a log that calls would write at once, and places that nothing fills"
   );
 });
 
-it("tells of a file that all calls seem to write", () => {
+it("warns about a file that all calls seem to write", () => {
   const told = (program: string, args: string[], cwd?: string) =>
     commandNotes(command(program, args, { cwd }), 3)[0];
   const shell = (line: string) => told("sh", ["-c", line]);
@@ -132,7 +132,7 @@ it("runs several programs at a time", async () => {
   expect(await count(1)).toBe("1");
 });
 
-it("a program that does not read its input does not mind it", async () => {
+it("tolerates unread stdin, and reports arguments that are too long", async () => {
   const idle = command("echo", ["done"], { stdin: "{0}" });
   expect(await idle("x".repeat(1_000_000))).toBe("done");
   const long = await failure(command("echo", ["{0}"])("x".repeat(1_000_000)));
@@ -183,7 +183,7 @@ it("takes the EPERM of macOS for a group that is gone", async () => {
   expect(error).toMatchObject({ code: "COMMAND_TIMEOUT" });
 });
 
-it("a signal is told as such", async () => {
+it("reports the signal that killed a program", async () => {
   const error = await failure(script("kill -s SEGV $$")(""));
   expect(error).toMatchObject({ code: "COMMAND_FAILED", exitCode: undefined, signal: "SIGSEGV" });
   expect(error.message).toContain("SIGSEGV; its stderr is empty");
@@ -210,7 +210,7 @@ it("a program that is not there is named with host and PATH", async () => {
   expect(away.message).toContain("there is no folder /not/there there");
 });
 
-it("what takes too long is ended with all that it has started", async () => {
+it("kills a program and its children at the time limit", async () => {
   const folder = temporaryFolder();
   const slow = script('echo $$ > "$1"; echo waiting >&2; sleep 600 & sleep 600', {
     timeLimitMs: 300,
@@ -222,7 +222,7 @@ it("what takes too long is ended with all that it has started", async () => {
   await expectGone(pid);
 });
 
-it("what is left of a program does not outlive it, and helpers may finish", async () => {
+it("kills leftover child processes after the grace period", async () => {
   const folder = temporaryFolder();
   const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warnings.mockRestore());
@@ -236,7 +236,7 @@ it("what is left of a program does not outlive it, and helpers may finish", asyn
   await expectGone(pid);
 });
 
-it("a program is ended too if nobody is left to tell the guard of it", async () => {
+it("the guard kills a program even if it never received the pid", async () => {
   const guard = spawn("/bin/sh", ["-c", guardProgram], { stdio: ["pipe", "ignore", "ignore"] });
   guard.stdin.write("7 5\n");
   const env = { ...process.env, ACME_GUARD: `${guard.pid}.7` };
@@ -248,14 +248,14 @@ it("a program is ended too if nobody is left to tell the guard of it", async () 
   program.kill();
 });
 
-it("a daemon that keeps the output open does not keep the call", async () => {
+it("a daemon that keeps stdout open does not block the call", async () => {
   const folder = temporaryFolder();
   const starts = script('setsid sh -c \'echo $$ > "$0/pid"; sleep 30\' "$1" & echo started');
   expect(await starts(folder)).toBe("started");
   process.kill(Number(readFileSync(join(folder, "pid"), "utf8")), "SIGKILL");
 });
 
-it("refuses what makes no sense where it is written", () => {
+it("rejects invalid arguments when the command is created", () => {
   expect(() => command("")).toThrow("a command begins with a program");
   expect(() => command("x", "a b" as never)).toThrow("list of strings");
   expect(() => command("awk", ["{print $1}"])).toThrow("{{ or }}");

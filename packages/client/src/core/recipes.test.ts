@@ -41,7 +41,7 @@ test("a graph is kept for its futures, and for later graphs that need it", () =>
   expect([core.state.recipes.size, core.state.recipeBytes]).toEqual([0, 0]);
 });
 
-test("a failed future stays failed, and the new scheduler learns of what", () => {
+test("a failed future stays failed, and its error is sent to a new scheduler", () => {
   const core = startConnected("x");
   const texts = { exception_text: "Error: no", traceback_text: "at f" };
   const failure = { exception: payloadOf("no"), traceback: null, ...texts };
@@ -51,7 +51,7 @@ test("a failed future stays failed, and the new scheduler learns of what", () =>
   expect(core.statusOf("x")).toBe("error");
 });
 
-test("values that no graph makes are asked for before the graphs that may need them", () => {
+test("keys that no graph produces are requested before graphs are resent", () => {
   const core = startConnected("x");
   core.run({ type: "desired", keys: keysOf("data") });
   expect(sentTo(core, 2)).toMatchObject([
@@ -70,7 +70,7 @@ test("a key that is submitted again belongs to the newer graph", () => {
   expect(core.state.recipes.size).toBe(0);
 });
 
-test("the oldest graphs go where all take too much, which is said once", () => {
+test("the oldest graphs are dropped at the size limit, with a single warning", () => {
   const core = startConnected("small");
   const submitLarge = (key: string, sequence: number) => {
     // As much as is kept, without taking it.

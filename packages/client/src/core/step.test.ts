@@ -35,7 +35,7 @@ describe("futures", () => {
     ]);
   });
 
-  test("reports before graph-received speak of an earlier future of that key", () => {
+  test("reports that arrive before graph-received are ignored", () => {
     const core = startConnected("x");
     core.run({ type: "released", keys: keysOf("x") });
     core.run(submit("x"));
@@ -56,7 +56,7 @@ describe("futures", () => {
     ]);
   });
 
-  test("what is said without a connection is said over the next, after the desires", () => {
+  test("messages queued while disconnected are sent after the desires", () => {
     const core = startConnected("x");
     const message = { op: "queue_release" as const, name: "q" };
     expect(core.run({ type: "said", message }).toScheduler).toEqual([message]);
@@ -71,7 +71,7 @@ describe("futures", () => {
     expect(again.filter(({ op }) => op === "queue_release")).toHaveLength(limit);
   });
 
-  test("lost data is told unless the value came inline", () => {
+  test("lost data is reported unless the value came inline", () => {
     const core = startConnected("x", "y");
     core.says(
       { op: "key-in-memory", key: "x" },
@@ -82,7 +82,7 @@ describe("futures", () => {
     expect(core.statusOf("y")).toBe("finished");
   });
 
-  test("what a scheduler does not know is lost, unless its value is here", () => {
+  test("a key unknown to the scheduler is cancelled unless its value came inline", () => {
     const core = startConnected("x", "y");
     const result = payloadOf("1");
     core.says({ op: "key-in-memory", key: "x" }, { op: "key-in-memory", key: "y", result });
@@ -100,14 +100,14 @@ describe("futures", () => {
     expect(core.run({ type: "released", keys: keysOf("x") }).toScheduler).toEqual([]);
   });
 
-  test("a restart cancels what the scheduler knew, not what is on its way", () => {
+  test("a restart cancels only the futures of acknowledged graphs", () => {
     const core = startConnected("x");
     core.run(submit("y"));
     expect(core.says({ op: "restart" }).settled).toMatchObject([{ key: "x", status: "cancelled" }]);
     expect(core.statusOf("y")).toBe("pending");
   });
 
-  test("a value that is here is of the newest graph that names its key, for a restart", () => {
+  test("a finished key survives a restart if an unacknowledged graph resubmits it", () => {
     const core = startConnected("x");
     core.says({ op: "key-in-memory", key: "x", result: payloadOf("1") });
     core.run(submit("x"));
@@ -128,7 +128,7 @@ describe("futures", () => {
 });
 
 describe("desires", () => {
-  test("are counted: only the first and the last are told", () => {
+  test("are counted, and only the first desire and last release are sent", () => {
     const core = startConnected("x");
     expect(core.run({ type: "desired", keys: keysOf("x", "z") }).toScheduler).toEqual([
       { op: "client-desires-keys", keys: ["z"] },
@@ -157,7 +157,7 @@ describe("desires", () => {
     ]);
   });
 
-  test("a cancel is told at once, and the key can be submitted again", () => {
+  test("a cancellation is sent at once, and the key can be submitted again", () => {
     const core = startConnected("x");
     const out = core.run({ type: "cancelled", keys: keysOf("x", "unknown"), force: false });
     expect(out.toScheduler).toEqual([{ op: "cancel-keys", keys: ["x"], force: false }]);
@@ -239,7 +239,7 @@ describe("gather", () => {
     expect(core.run({ type: "gathered", gatherId: 1, values }).values).toEqual([]);
   });
 
-  test("a failure without connection counts for nothing and is repeated after it", () => {
+  test("a failure while disconnected is not counted, and is retried on reconnect", () => {
     const core = startConnected("x");
     core.says({ op: "key-in-memory", key: "x" });
     core.run({ type: "wanted", keys: keysOf("x") });
@@ -252,7 +252,7 @@ describe("gather", () => {
 });
 
 describe("connections", () => {
-  test("a new one hears unacknowledged graphs as they were, then all desires", () => {
+  test("a reconnect resends unacknowledged graphs unchanged, then all desires", () => {
     const core = startConnected("a");
     core.run(submit("x", "y"));
     core.run({ type: "disconnected", link: 1 });
@@ -286,7 +286,7 @@ describe("connections", () => {
     expect([submit("e"), submit("f")]).toEqual([[body], [null]]);
   });
 
-  test("a forced cancel without connection is owed, a plain one is a desire less", () => {
+  test("only forced cancellations are queued while disconnected", () => {
     const core = startConnected("x", "y");
     core.run({ type: "disconnected", link: 1 });
     core.run({ type: "cancelled", keys: keysOf("x"), force: true });
@@ -304,7 +304,7 @@ describe("connections", () => {
     expect(core.says({ op: "adjust-heartbeat-interval", interval: 2 }).wakeAtMs).toBe(7_000);
   });
 
-  test("closing settles everything that would never come", () => {
+  test("closing cancels pending futures and fails pending fetches", () => {
     const core = startConnected("x", "y", "z");
     core.says({ op: "key-in-memory", key: "x" }, erred("y"));
     core.run({ type: "wanted", keys: keysOf("x", "z") });

@@ -23,7 +23,7 @@ const call = async (
 };
 
 describe("packing calls", () => {
-  test("own and shared arguments meet again where the task runs", async () => {
+  test("a task receives both its own and the shared arguments", async () => {
     const packed = await packCalls(
       { fn: add, ownArgs: [[1], [2]], shared: [10] },
       { name: refuseRemote },
@@ -31,7 +31,7 @@ describe("packing calls", () => {
     expect(await call(packed, 1)).toBe(12);
   });
 
-  test("futures are named wherever they stand, after waiting for a name", async () => {
+  test("nested and shared futures are replaced by keys once those are known", async () => {
     let known = false;
     let attempts = 0;
     const name: NameRemote = () => {
@@ -80,7 +80,7 @@ describe("packing calls", () => {
     expect(results).toEqual([11, 12, 13, 14, 15]);
   });
 
-  test("what changes between two calls is sent as it was at each, without a pause between them", async () => {
+  test("back-to-back calls each capture the values at the time of the call", async () => {
     const captured = { gain: 0, table: new Float64Array(1_000) };
     const own = new Float64Array(1_000);
     const shared = { offset: 0 };
@@ -98,7 +98,7 @@ describe("packing calls", () => {
     expect(results).toEqual(["1,10,100,1000", "2,20,200,2000", "3,30,300,3000"]);
   });
 
-  test("keywords of Python are those of the call, also when a future has no name yet", async () => {
+  test("Python keywords are copied while packing waits for a future's key", async () => {
     let isKnown = false;
     const name: NameRemote = () => {
       if (isKnown) return "k-1";
@@ -114,7 +114,7 @@ describe("packing calls", () => {
     expect(Buffer.concat(frames).toString("latin1")).toMatch(/unit.*before/s);
   });
 
-  test("what cannot travel is refused with its path", async () => {
+  test("unserializable values and misplaced references are rejected", async () => {
     const calls = { fn: add, ownArgs: [[{ inner: new WeakMap() }]], shared: [] };
     await expect(packCalls(calls as never, { name: refuseRemote })).rejects.toThrow(
       FunctionShipError,

@@ -35,7 +35,7 @@ function cutWith(buffers: Uint8Array[]) {
   return planUpdates([batch]).updates.map(({ graph }) => graph.keys.length);
 }
 
-test("many bytes are cut too", () => {
+test("a graph is also split at the byte limit", () => {
   const half = () => new Uint8Array(clientLimits.graphUpdateBytes / 2 - 100);
   expect(cutWith(Array.from({ length: 4 }, half))).toEqual([3, 1]);
 });

@@ -4,7 +4,7 @@ import { expect, it, vi } from "vitest";
 import { withOwnBuffers } from "../graph/references.js";
 import { collectSoon, droppedFutures } from "./dropped-futures.js";
 
-it("tells the finds of our collection from V8's own, however late they are reported", async () => {
+it("distinguishes forced collections from V8's own, even if reported late", async () => {
   const told: boolean[] = [];
   const drop = () => {
     for (let i = 0; i < 1_000; i++)
@@ -22,7 +22,7 @@ it("tells the finds of our collection from V8's own, however late they are repor
   await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(false)), 10_000);
 });
 
-it("keeps no array of the user alive for the sake of its copy", () => {
+it("does not keep the user's array alive after copying it", () => {
   const bytes = 2 ** 24;
   const copy = () =>
     withOwnBuffers([{ frames: [Buffer.alloc(1), new Uint8Array(bytes)], refs: [] }]);

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { Lines } from "./lines.js";
 
-it("lets several light ones follow a heavy one, and passes over one that gave up", async () => {
+it("admits requests in order by weight, and skips one that timed out", async () => {
   const lines = new Lines(10);
   expect(await lines.enter("a", {}, 50)).toBe(true);
   expect(await lines.enter("b", {}, 50)).toBe(true);

@@ -50,7 +50,7 @@ it("finds key and dependencies, and cuts out the task", () => {
   expect(Buffer.from(pickle.subarray(-3)).toString("latin1")).toBe("\x94b.");
 });
 
-it("finds what a function imports that came by its code", () => {
+it("finds the imports of a function that was pickled by value", () => {
   const message = { ...graphOf(ownFunction), keys: ["f-1"] };
   const { graph, names } = quickUnfold(message) ?? {};
   expect(graph).toMatchObject({ keys: ["f-1"], externals: ["x-2"] });

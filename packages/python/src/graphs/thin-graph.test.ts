@@ -15,7 +15,7 @@ const array = Buffer.from("an array");
 const graphOf = (...parts: Uint8Array[]) =>
   new Serialized(header, [Buffer.concat([Buffer.of(0x80, 5), ...parts]), array]);
 
-it("puts calls in the place of what is long", () => {
+it("replaces long strings and bytes with references to buffers", () => {
   const bytes = Buffer.concat([Buffer.from("B"), u32(length), long]);
   const text = Buffer.concat([Buffer.from("X"), u32(length), long]);
   const thin = thinGraph(graphOf(frame("begin"), bytes, Buffer.of(0x94), text, frame("end.")));
@@ -28,7 +28,7 @@ it("puts calls in the place of what is long", () => {
   expect(thin.header.get("writeable")).toEqual([true]);
 });
 
-it("leaves what is cut off, short or written in another way as it is", () => {
+it("leaves truncated, short and unrecognized pickles unchanged", () => {
   const whole = graphOf(frame("begin"), Buffer.from("B"), u32(length), long, frame("end."));
   const [pickle] = whole.frames as [Buffer];
   const others = [

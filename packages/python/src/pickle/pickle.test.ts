@@ -102,7 +102,7 @@ describe("a pickle that was written", () => {
     expect(read[1399]).toBe(read[699]);
   });
 
-  it("leaves large buffers beside it", () => {
+  it("has its large buffers out of band", () => {
     const large = new Uint8Array(100).fill(1);
     const small = new Uint8Array(10).fill(2);
     const node = [new PyBuffer(large), new PyBuffer(small)];
@@ -134,7 +134,7 @@ describe("a pickle that was written", () => {
     expect(read.get("self")).toBe(read);
   });
 
-  it("refuses what has no form, and what is too deep", () => {
+  it("rejects unsupported and too deeply nested values", () => {
     expect(() => writePickle({} as never)).toThrow(PythonValueError);
     expect(() => writePickle((() => 1) as never)).toThrow(PythonValueError);
     let deep: PickleNode = [];
@@ -143,7 +143,7 @@ describe("a pickle that was written", () => {
   });
 });
 
-describe("bytes that are no pickle", () => {
+describe("invalid pickles", () => {
   it.each([
     ["nothing", ""],
     ["no end", "8005"],
@@ -180,7 +180,7 @@ describe("bytes that are no pickle", () => {
     expect(() => readPickle(marks)).toThrow(LimitError);
   });
 
-  it("fail as such, however they are made", () => {
+  it("cause only acme errors when fuzzed", () => {
     const mutated = fc.tuple(
       anyNode,
       fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 }),

@@ -58,7 +58,7 @@ describe("other nodes", () => {
     expect(await evaluate("list")).toEqual(["<a>", { "./m.mjs#f": [5] }]);
   });
 
-  it("that call Python are told by what they call", () => {
+  it("report the Python function that they call", () => {
     expect(read("python")).toMatchObject({ callsJs: false, callsPython: "builtins.len" });
     expect(read("partial").callsPython).toBe("builtins.sorted");
     expect(read("mixed")).toMatchObject({ callsJs: true, callsPython: "builtins.len" });
@@ -66,7 +66,7 @@ describe("other nodes", () => {
 });
 
 describe("fused tasks", () => {
-  it("are made once each, and see what is outside", async () => {
+  it("are evaluated once each, and can use external dependencies", async () => {
     const calls: string[] = [];
     const a = { "./m.mjs#f": ["<ext>", 1] };
     expect(await evaluate("fused", calls)).toEqual({ "pkg#g": [a, a, "<ext>"] });
@@ -89,7 +89,7 @@ describe("fused tasks", () => {
   });
 });
 
-describe("what is no run spec of a known dask", () => {
+describe("an unsupported run spec", () => {
   it("is refused", () => {
     const node = task([]);
     node.state = PyTuple.of(1, 2);

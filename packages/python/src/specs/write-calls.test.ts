@@ -99,7 +99,7 @@ it("shared memory is written once, and each call is a few bytes", () => {
   expect(last.args[3]?.args.slice(0, 2)).toEqual([299, [299]]);
 });
 
-it("templates differ by what they say", () => {
+it("template ids depend on the function, shared arguments and keywords", () => {
   const ids = [
     writerOf(),
     writerOf({ shared: [1] }),

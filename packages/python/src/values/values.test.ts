@@ -67,7 +67,7 @@ describe("values that come back as they were", () => {
     expect(inside.frames[1]?.buffer).toBe(array.buffer);
   });
 
-  it("what is shared, and circles", () => {
+  it("shared and circular references", () => {
     const shared = { a: 1 };
     const circle: unknown[] = [shared, shared];
     circle.push(circle);
@@ -89,7 +89,7 @@ describe("keys and members of sets, which Python has to look up", () => {
     );
   });
 
-  it("what no dict takes is refused here, where a worker would end when it reads it", () => {
+  it("unhashable keys are rejected before they can crash a worker", () => {
     const circle: unknown[] = [];
     circle.push(circle);
     for (const key of [{ a: 1 }, new Map(), Float64Array.of(1), [[{ a: 1 }]], circle]) {
@@ -134,7 +134,7 @@ describe("values that change", () => {
 });
 
 describe("handles", () => {
-  it("keep the whole and the way to the part", () => {
+  it("keep the original payload and their path in it", () => {
     const decimal = pyCall("decimal", "Decimal", "1.1");
     const whole = read(decimal) as PythonObject;
     expect(whole).toBeInstanceOf(PythonObject);
@@ -147,7 +147,7 @@ describe("handles", () => {
     expect(call).toMatchObject({ callable: pyGlobal("operator", "getitem") });
   });
 
-  it("that no index leads to cannot be passed on", () => {
+  it("cannot be passed on without a path", () => {
     const [member] = read(new Set([pyCall("m", "f")])) as Set<PythonObject>;
     expect(member).toMatchObject({ typeName: "m.f", path: null });
     expect(() => writePython(member)).toThrow(PythonValueError);
