@@ -101,7 +101,7 @@ const soak = [
 
 /** What everybody does on SLURM, and one try of each other batch system. */
 const onSlurm = [
-  "e2e/src/slurm/{allocation,cluster,doctor,setup,takeover}.test.ts",
+  "e2e/src/slurm/{allocation,cluster,doctor,sbatch,setup,takeover}.test.ts",
   "e2e/src/queues/**/*.test.ts",
 ];
 

@@ -140,7 +140,7 @@ test("words that make no sense end with 2, and touch nothing", async () => {
     [["map", "analysis.ts#picky", "-i", "0:3", "--workers", "many"], /Give a whole number/],
     [["map", "analysis.ts#picky", "-i", "0:3", "--on-error", "cry"], /Allowed choices/],
     [["map", "-c", "awk {print}  {", "-i", "0:3"], /literal brace/],
-    [["map", "-c", "echo {0} > out.txt", "-i", "0:3"], /not run by a shell.* "sh -c 'echo \{0\} >/],
+    [["map", "-c", "echo {0} > out.txt", "-i", "0:3"], /not run by a shell.* add --shell/],
     [["map", "-c", "echo {0}", "-i", "0:3", "--log", "all.log"], /as in all\.\{taskId\}\.log/],
     [
       ["map", "-c", "echo {age}", "-i", "id=a,b"],

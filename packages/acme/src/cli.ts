@@ -68,6 +68,13 @@ const actions: Actions = {
     give(await resumeCommand(folder, flags));
   },
 
+  async sbatch(words) {
+    await heedNohup();
+    await registerBatchSystems();
+    const { sbatchCommand } = await import("./sbatch/sbatch-command.js");
+    process.exitCode = await sbatchCommand(words);
+  },
+
   async results(folder, flags) {
     await registerBatchSystems();
     const { exitCodeAtEnd, resultsCommand } = await import("./results-report.js");

@@ -56,3 +56,21 @@ export class NoQueueError extends AcmeError {
     );
   }
 }
+
+/** A batch script, or something that it reads, has changed since some of its calls were made. */
+export class ScriptChangedError extends AcmeError {
+  readonly code = "SCRIPT_CHANGED";
+  /** Path of the run folder. */
+  readonly path: string;
+  readonly reasons: readonly string[];
+
+  constructor(path: string, reasons: readonly string[]) {
+    super(
+      `the run in ${path} has outdated calls: ${reasons.slice(0, 3).join("; ")}. An index may now stand for ` +
+        "something else, so nothing was submitted. Before the script's name, add --update to repeat those " +
+        "calls, or --accept-new-code if an edit of the script or its list does not affect them",
+    );
+    this.path = path;
+    this.reasons = reasons;
+  }
+}

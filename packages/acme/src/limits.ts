@@ -57,3 +57,10 @@ export const commandLimits = Object.freeze({
   /** The age after which an ssh control folder without a socket counts as abandoned. */
   sshFolderAgeMs: 60_000,
 });
+
+export const sbatchLimits = Object.freeze({
+  /** The largest script whose text can be searched for the files that it names. */
+  scriptBytes: 2 * 2 ** 20,
+  /** How much of the script's name and arguments goes into the name of its run folder. */
+  nameChars: 60,
+});

@@ -1,7 +1,7 @@
 // Does what `acme map` and `acme resume` say: loads the function, makes the map, hands its results
 // on. Everything for people goes through the map's own printing, to standard error.
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import {
@@ -23,7 +23,7 @@ import {
   workingFolderOf,
 } from "@acme/client";
 import { commandText } from "@acme/runtime";
-import { definedOnly } from "@acme/runtime/values";
+import { definedOnly, orElse } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { resumedRequests, takeRequests } from "./input-requests.js";
@@ -33,6 +33,7 @@ import { readShape, splitWords } from "./map-words.js";
 import { memoryLine } from "./memory-output.js";
 import { optionsFromFlags } from "./option-flags.js";
 import { pythonMap } from "./python-map.js";
+import { shellCommand } from "./shell-line.js";
 import { checkShellSigns } from "./shell-signs.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
@@ -77,13 +78,15 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     : mapOf(fn, inputs);
   const { resultShape } = flags;
   return compute(pmap, flags, {
+    // Each rank of a program gets a CPU, unless the user has given their number.
+    ...(flags.command && flags.ranks && { cpusPerCall: flags.ranks }),
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
     inputWarnings,
     // Also on a cluster that is there: its own workers make the calls.
     python: isPython ? (flags.python ?? true) : undefined,
-    // A program carries its declared files itself.
-    ...(flags.command !== undefined && { needs: undefined, makes: undefined }),
+    // A program carries these options itself.
+    ...(flags.command !== undefined && { needs: undefined, makes: undefined, ranks: undefined }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   }).catch((error: unknown) => {
     const hasWorkbook = flags.inputs.some(({ text }) => /\.xlsx$/i.test(text));
@@ -157,11 +160,21 @@ async function functionOf(
 }
 
 function programOf(line: string, flags: MapFlags, warn: Warn): AnyFunction {
-  checkShellSigns(line, warn);
-  const [program = "", ...args] = splitWords(line);
-  const { reads, exitCodes, env, cwd, stdin, log, inputs, needs, makes } = flags;
+  if (!flags.shell) checkShellSigns(line, warn);
+  if (flags.shell && flags.ranks !== undefined) {
+    throw new MapUsageError(
+      "with --ranks, every rank would run the whole line of --shell: write mpirun in the line, and ask for its tasks with --job-option=--ntasks=N",
+    );
+  }
+  const { words, env: values } = flags.shell
+    ? shellCommand(line)
+    : { words: splitWords(line), env: {} };
+  const [program = "", ...args] = words;
+  const { reads, exitCodes, cwd, stdin, log, inputs, needs, makes, ranks } = flags;
+  const env = { ...flags.env, ...values };
   const fn = command(program, args, {
     output: reads,
+    ranks,
     exitCodes,
     env,
     cwd,
@@ -192,7 +205,7 @@ function pythonModuleOf(target: string): string | undefined {
 const isPythonTarget = (target: string): boolean =>
   pythonTarget.test(target) || pythonModuleOf(target) !== undefined;
 
-const programFlags = ["reads", "exitCodes", "cwd", "stdin", "log"] as const;
+const programFlags = ["shell", "reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
 async function exported(target: string): Promise<AnyFunction> {
   const [, script, inScript] = pythonTarget.exec(target) ?? [];
@@ -208,6 +221,7 @@ async function exported(target: string): Promise<AnyFunction> {
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))
     throw new MapUsageError(`${file}: there is no such file in ${process.cwd()}`);
+  refuseShellScript(file);
   const namespace = await importModule(pathToFileURL(resolve(file)).href);
   // A CommonJS module may show its exports under `default` alone.
   const module: Record<string, unknown> = {
@@ -220,6 +234,16 @@ async function exported(target: string): Promise<AnyFunction> {
   const functions = Object.keys(module).filter((each) => typeof module[each] === "function");
   const there = functions.length === 0 ? "no function at all" : functions.join(", ");
   throw new MapUsageError(`${file} exports no function ${name}; it exports ${there}`);
+}
+
+function refuseShellScript(file: string): void {
+  if (/\.[cm]?[jt]sx?$/.test(file)) return;
+  const text = orElse(() => readFileSync(file, "latin1"), "");
+  if (!/\.(?:sh|bash|slurm|sbatch)$/.test(file) && !/^#!.*sh\b|^#SBATCH/m.test(text)) return;
+  throw new MapUsageError(
+    `${file} is a shell script. Run an array script with ${commandText("acme")} sbatch ${file}, and any other ` +
+      `with --command "bash ${file} {0}"`,
+  );
 }
 
 async function compute(

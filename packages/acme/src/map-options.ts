@@ -26,6 +26,8 @@ export interface ClusterFlags {
 
 export interface MapFlags extends ClusterFlags {
   command?: string;
+  shell?: boolean;
+  ranks?: number;
   inputs: readonly GivenInput[];
   type?: Readonly<Record<string, ValueType>>;
   needs?: readonly string[];
@@ -93,7 +95,8 @@ Examples:
   acme map --command "Rscript fit.R {participant_id} {age}" --input participants.tsv
   acme map --command "Rscript fit.R {0}" --reads numbers --input 1:100 --result-shape _,3
 
---command is not run by a shell: to use > | && * $HOME or ~, wrap it in sh -c '…'.
+--command is not run by a shell: to use > | && * $HOME or ~, add --shell.
+{0.name}, {0.stem} and {0.parent} are the parts of a path. For a script with #SBATCH lines, see acme sbatch.
 
 Only the path of the results is printed to stdout (with --output memory: one JSON value per line).
 Exit codes: 0 success, 1 some calls failed, 2 invalid usage, 130 interrupted by Ctrl-C.`;
@@ -177,6 +180,7 @@ function addProgram(map: Command): void {
   map
     .optionsGroup("Programs:")
     .option("-c, --command <line>", "run a program; {0} and {name} are replaced by inputs")
+    .option("--shell", "run the command with bash; inputs are passed as values, never as code")
     .addOption(reads.choices(["text", "lines", "json", "numbers", "none"]))
     .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", counts)
     .option("--env <name=value>", "environment variable for the program; repeatable", variable)

@@ -18,6 +18,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     cancel: note("cancel"),
     log: note("log"),
     debug: note("debug"),
+    sbatch: note("sbatch"),
     runs: note("runs"),
     serve: note("serve"),
     env: note("env"),

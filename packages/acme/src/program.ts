@@ -6,13 +6,14 @@ import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-comman
 import { Command } from "commander";
 import { addCallCommands, type CallActions } from "./call-options.js";
 import { addMapCommands, type MapActions } from "./map-options.js";
+import { addSbatchCommand, type SbatchActions } from "./sbatch/sbatch-options.js";
 
 const watchedCluster =
   "cluster name or scheduler address " +
   `(default: "${defaultClusterName}", else the only running one)`;
 
 /** What each command does. */
-export interface Actions extends MapActions, CallActions, SparkActions {
+export interface Actions extends MapActions, SbatchActions, CallActions, SparkActions {
   runs(options: { json?: boolean; all?: boolean }): Promise<void>;
   serve(options: { fd?: number }): Promise<void>;
   env(name: string): Promise<void>;
@@ -35,6 +36,7 @@ export function program(actions: Actions, version: string): Command {
     .version(version, "--version")
     .exitOverride();
   addMapCommands(acme, actions);
+  addSbatchCommand(acme, actions);
   addCallCommands(acme, actions);
   acme
     .command("runs")

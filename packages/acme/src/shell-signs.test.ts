@@ -1,6 +1,5 @@
 // Lines that were written for a shell, and those that only look so.
 import { expect, it } from "vitest";
-import { splitWords } from "./map-words.js";
 import { checkShellSigns } from "./shell-signs.js";
 
 function toldOf(line: string): string | undefined {
@@ -24,21 +23,7 @@ it.each([
   ["~/bin/fit {0}", "~/bin/fit"],
 ])("refuses %s", (line, sign) => {
   expect(() => checkShellSigns(line, () => {})).toThrow(`${sign} would be passed`);
-  expect(() => checkShellSigns(line, () => {})).toThrow(/With a shell: --command "sh -c '/);
-});
-
-it("gives a line that can be typed", () => {
-  const typed = (line: string) => {
-    try {
-      checkShellSigns(line, () => {});
-    } catch (error) {
-      return /: --command (.*)/.exec((error as Error).message)?.[1];
-    }
-    return undefined;
-  };
-  expect(typed(`echo \${HOME} > {0}`)).toBe(`"sh -c 'echo \\$HOME > {0}'"`);
-  expect(typed("awk '{{print $1}}' {0} > x")).toBe(`'sh -c "awk '\\''{{print $1}}'\\'' {0} > x"'`);
-  expect(splitWords(`sh -c "awk '{{print $1}}' {0} > x"`)[2]).toBe("awk '{{print $1}}' {0} > x");
+  expect(() => checkShellSigns(line, () => {})).toThrow("add --shell");
 });
 
 it.each(["ls *.nii {0}", "fit ~/data/{0}", "echo {0}>out.txt", "fit {0}; echo done"])(

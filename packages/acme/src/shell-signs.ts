@@ -1,6 +1,5 @@
 // Detects unquoted shell syntax in `--command`. No shell runs the command, so pipes, redirections and
 // variables would not do what the user expects.
-import { shellQuote } from "@acme/runtime/text";
 import { MapUsageError } from "./errors.js";
 
 /** Matches redirections, pipes and separators, which are almost never meant as arguments. */
@@ -33,7 +32,7 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
   if (sure !== undefined) {
     const sign = written(sure);
     throw new MapUsageError(
-      `${said} ${sign} would be passed as an argument. With a shell: --command ${inShell(line)}` +
+      `${said} ${sign} would be passed as an argument. To use a shell, add --shell` +
         `\nIf ${sign} is meant literally, quote it`,
     );
   }
@@ -41,15 +40,5 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
     ([word], at) => perhaps.test(word) && at < words.length - Number(word.endsWith(";")),
   );
   if (maybe === undefined) return;
-  warn(
-    `${said} the program gets ${written(maybe)} as it is. With a shell: --command ${inShell(line)}`,
-  );
-}
-
-/** Returns the line wrapped in `sh -c` and quoted, ready for the user to paste. */
-function inShell(line: string): string {
-  // Rewrite `${VAR}` as `$VAR`, because braces would be read as a placeholder.
-  const text = line.replaceAll(/\$\{(\w+)\}/g, "$$$1");
-  if (!text.includes("'")) return `"sh -c '${text.replaceAll(/["$`\\]/g, "\\$&")}'"`;
-  return shellQuote(`sh -c "${text.replaceAll(/["\\]/g, "\\$&")}"`);
+  warn(`${said} the program gets ${written(maybe)} as it is. To use a shell, add --shell`);
 }

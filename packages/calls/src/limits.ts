@@ -59,3 +59,15 @@ export const scriptLimits = Object.freeze({
    */
   repeatsAfterSaving: 2,
 });
+
+export const batchScriptLimits = Object.freeze({
+  /** How long a call may exceed its `--time`. SLURM checks its own time limits at this interval. */
+  overTimeMs: 30_000,
+  /** A call starts in a used job only if this much time remains beyond its limit. */
+  jobEndMs: 60_000,
+  /** The time that a script gets to set its trap before the signal of `--signal` is sent. */
+  trapMs: 2_000,
+  /** How often the script's logs are copied to the call's log, and how much at a time. */
+  copyMs: 2_000,
+  copiedBytes: 256 * 2 ** 10,
+});

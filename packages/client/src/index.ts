@@ -1,6 +1,7 @@
 // Public API of this package; nothing else is reachable from outside. Importing it loads no code of
 // schedulers or workers.
 
+export type { BatchScript } from "@acme/calls";
 export { CallTimeoutError } from "@acme/calls";
 export {
   LocalCluster,
@@ -47,6 +48,7 @@ export {
   provideCluster,
   registerClusterProvider,
 } from "./cluster-provider.js";
+export { batchCommand } from "./command/batch-command.js";
 export {
   CommandFailedError,
   type CommandFunction,
@@ -63,6 +65,7 @@ export {
   programLimits,
   tinyglobby,
 } from "./command/index.js";
+export { variableHash } from "./command/program-calls.js";
 export type { ClientLogEntry, FutureStatus } from "./core/index.js";
 export {
   type ComputeCallsOptions,
@@ -242,6 +245,7 @@ export {
   writeReport,
 } from "./parallel-map/index.js";
 export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
+export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
@@ -261,7 +265,6 @@ export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
-
 export {
   asCompleted,
   CompletionOrder,

@@ -1,4 +1,5 @@
 // The options with which a cluster is requested from a cluster provider.
+import type { ScriptJobShape } from "@acme/calls";
 import type { Reader } from "@acme/runtime/text";
 import type { KeptCluster } from "./kept-cluster.js";
 import type { All } from "./known-options.js";
@@ -60,6 +61,10 @@ export interface ProvideOptions extends JobWish {
   readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
   /** The default job name: the mapped function's name. The user or the configuration can override it. */
   readonly jobName?: string | undefined;
+  /** @internal Set if the calls run a batch script, whose directives in `jobOptions` describe the jobs. */
+  readonly script?: ScriptJobShape | undefined;
+  /** @internal The number of MPI processes that share the CPUs of a call. */
+  readonly ranks?: number | undefined;
   /** @internal */
   readonly kept?: KeptCluster | undefined;
   /** @internal Memory to add to each job's request, which its workers may not use. */
@@ -92,6 +97,8 @@ export const provideNames = Object.keys({
   batchSystem: true,
   allocation: true,
   jobName: true,
+  script: true,
+  ranks: true,
   walltime: true,
   maxWalltime: true,
   kept: true,

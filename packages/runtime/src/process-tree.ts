@@ -46,6 +46,12 @@ export class ProcessTree {
     this.#pid = pid;
   }
 
+  /** Whether the process, or a descendant at the last measurement, runs a program of this name. */
+  runs(name: string): boolean {
+    if (processStat(this.#pid)?.name === name) return true;
+    return this.#descendants.some(({ executable }) => executable.endsWith(`/${name}`));
+  }
+
   /** CPU time of its living descendants, and of the children that those have waited for. */
   async descendantsCpuMs(): Promise<number> {
     const all = await descendantsOf(this.#pid);

@@ -41,6 +41,8 @@ export interface RunningTask {
    * using them.
    */
   endKeptProcesses?(): Promise<void>;
+  /** Makes the worker start no further task, and exit when its running tasks have ended. */
+  retireWorker?(): void;
   /** Frees the slot for other tasks while this task continues, for example to wait for them. */
   secede(): void;
   /**

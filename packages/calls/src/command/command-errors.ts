@@ -92,12 +92,12 @@ export class CommandTimeoutError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string) {
+  constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string, flag?: string) {
     const tail = errorTail === "" ? "" : `; last output:\n${errorTail}`;
     super(
       (spell) =>
         `${placeText(place)} took longer than ${timeLimitMs} ms and was killed: raise ` +
-        `${spell("timeLimitMs")}, or check whether it hangs${tail}`,
+        `${spell("timeLimitMs", flag)}, or check whether it hangs${tail}`,
     );
     this.timeLimitMs = timeLimitMs;
     this.errorTail = errorTail;

@@ -2,9 +2,10 @@
 // placeholders. The check runs on the call's own host, because another host's NFS cache may hide a new file
 // for a minute.
 
+import { mkdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { AcmeError, ArgumentError } from "@acme/protocol";
 import { entriesIn, existsNow, statNow } from "@acme/runtime/files";
 import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
@@ -138,6 +139,7 @@ export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace):
     throw new DeclaredFileError("needs", missing.path, text);
   }
   const products = fillPatterns(makes, call);
+  for (const product of products) createParent(product);
   const before = products.map(stateOf);
   return () => checkProducts(products, before);
 }
@@ -162,5 +164,16 @@ export function checkProducts(
         : "which predates the call and may be incomplete: move it away, or let the call overwrite it";
     const text = `the call ended without writing ${pattern.path}, ${why}`;
     throw new DeclaredFileError("makes", pattern.path, text);
+  }
+}
+
+/** Creates the folder of a declared output, up to the first wildcard. */
+function createParent({ path, glob }: FilePattern): void {
+  try {
+    mkdirSync(dirname(glob === undefined ? path : path.replace(/[*?[{].*/s, "_")), {
+      recursive: true,
+    });
+  } catch {
+    // The call may prepare the place itself. If it does not, the missing output is reported.
   }
 }

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import type { Wording } from "@acme/runtime/text";
+import type { BatchScript } from "./batch-script.js";
 import {
   CommandFailedError,
   CommandOutputError,
@@ -162,6 +163,8 @@ export interface CommandSpec {
   readonly ranks?: number | undefined;
   readonly gracePeriodMs?: number | undefined;
   readonly files?: DeclaredFiles | undefined;
+  /** Set by `acme sbatch`. This script runs in place of `program`, which is then only its name. */
+  readonly script?: BatchScript | undefined;
 }
 
 /** A command with its placeholders filled in for one call. */

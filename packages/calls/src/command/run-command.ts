@@ -8,6 +8,7 @@ import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { type ProgramContext, programContext } from "../task-context.js";
+import { scriptWords } from "./batch-script.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
 import { programStarter } from "./posix-spawn.js";
@@ -20,6 +21,7 @@ import {
   readResult,
   refuseFolder,
 } from "./program-result.js";
+import { ScriptCall } from "./script-call.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
 import { type CallFacts, fillText, fillWords, type Template } from "./template.js";
 import { UsageMeter } from "./usage-meter.js";
@@ -49,8 +51,25 @@ async function runProgram(
   signal.throwIfAborted();
   refuseFolder(call);
   const checkMade = spec.files && watchDeclared(spec.files, { inputs, facts, folder: call.folder });
-  const words = await wordsOf(call);
-  const startProgram = await programStarter();
+  const script = spec.script && new ScriptCall(spec.script, call, context);
+  try {
+    const value = await runToEnd(call, context, script);
+    checkMade?.();
+    return value;
+  } finally {
+    script?.close();
+  }
+}
+
+async function runToEnd(
+  call: ProgramCall,
+  context: ProgramContext,
+  script: ScriptCall | undefined,
+): Promise<unknown> {
+  const { spec } = call;
+  const { signal } = context;
+  const words = script?.words ?? (await wordsOf(call));
+  const startProgram = script?.start ?? (await programStarter());
   signal.throwIfAborted();
   const graceMs = spec.gracePeriodMs ?? context.gracePeriodMs ?? programLimits.gracePeriodMs;
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
@@ -64,19 +83,24 @@ async function runProgram(
     });
     const group = new ProcessGroup(program.pid, guard, graceMs);
     output.whenUseless(() => void group.stop());
-    const { timeLimitMs } = spec;
+    const { timeLimitMs } = script ?? spec;
     const rules = { timeLimitMs, graceMs, signal };
     const meter = new UsageMeter(program.pid, program.lacksUsage).start();
     const { isTimeUp, stopped, usage, ...end } = await overseeEnd(program, group, rules);
     context.usage = together(await meter.stop(usage), context.usage);
     signal.throwIfAborted();
-    if (isTimeUp) throw new CommandTimeoutError(call, timeLimitMs as number, output.errorTail);
+    if (isTimeUp)
+      throw new CommandTimeoutError(
+        call,
+        timeLimitMs as number,
+        output.errorTail,
+        script && "--time",
+      );
     if (stopped.length > 0) warn(context, leftBehindText(call, stopped, graceMs));
     const value = readResult(call, end, output);
     if (spec.output === "numbers" && (value as Float64Array).length === 0) {
       warn(context, `${call.program} wrote no number to its standard output: the result is empty`);
     }
-    checkMade?.();
     return value;
   } finally {
     guard.release();
@@ -92,7 +116,7 @@ export function factsOf(context: ProgramContext): CallFacts {
 
 /** Combines two usage figures, because one call may run several programs. */
 const together = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
-  cpuMs: one.cpuMs && one.cpuMs + (other.cpuMs ?? 0),
+  cpuMs: one.cpuMs === undefined ? other.cpuMs : one.cpuMs + (other.cpuMs ?? 0),
   peakBytes: Math.max(one.peakBytes ?? 0, other.peakBytes ?? 0) || undefined,
 });
 
@@ -115,12 +139,19 @@ export async function wordsOf(
   call: ProgramCall,
 ): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
-  const { ranks } = spec;
+  const { ranks, script } = spec;
+  if (script) return scriptWords(script, args, env);
   if (ranks === undefined) return { program, args, env: Object.assign(ownEnvironment(), env) };
   const { launcherHere, prepareLaunch } = await import("@acme/mpi/launch");
-  const launcher = launcherHere();
+  // A command that starts with a launcher must not be launched again.
+  const isLauncher = /(?:^|\/)(?:mpirun|mpiexec|srun)(?:\.\w+)?$/.test(program);
+  const launcher = isLauncher ? program : launcherHere();
   const launch = await prepareLaunch({ launcher, ranks, env });
-  return { program: launcher, args: [...launch.args, program, ...args], env: launch.env };
+  return {
+    program: launcher,
+    args: [...launch.args, ...(isLauncher ? [] : [program]), ...args],
+    env: launch.env,
+  };
 }
 
 /** Copies `process.env`. Spreading it would be slower, because that looks up each variable twice. */

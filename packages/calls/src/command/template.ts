@@ -2,6 +2,7 @@
 // `{files...}`. They are parsed once, when the command is created, and filled in on the worker. Values are
 // inserted as literal text.
 
+import { basename, dirname, parse } from "node:path";
 import { ArgumentError } from "@acme/protocol";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { CommandInputError } from "./command-errors.js";
@@ -133,6 +134,13 @@ export function fillText(
     .join("");
 }
 
+/** The parts of a path, as in Python's `pathlib`. */
+const pathParts = new Map<string, (path: string) => string>([
+  ["name", (path) => basename(path)],
+  ["stem", (path) => parse(path).name],
+  ["parent", dirname],
+]);
+
 function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): unknown {
   const { at, fields, text } = place;
   if (at !== null && at >= inputs.length) {
@@ -141,6 +149,11 @@ function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): u
   const start = at === null ? withField(fields[0] as string, inputs, facts) : inputs[at];
   let value = start;
   for (const field of fields) {
+    const part = typeof value === "string" ? pathParts.get(field) : undefined;
+    if (part !== undefined) {
+      value = part(value as string);
+      continue;
+    }
     const key = keyOf(value, field);
     if (key === undefined) {
       throw new CommandInputError(`${text}: there is no ${field} in ${kindOf(start)}`);

@@ -14,6 +14,8 @@ export class UsageMeter {
   #descendantsMs = 0;
   readonly #sampledPid: number | undefined;
   #sampledMs: number | undefined;
+  /** The tasks of `srun` are children of SLURM, so the measurements miss them. */
+  #usesSrun = false;
 
   /** @param samplesCpu - whether to sample CPU time too, because the system will not report it on exit */
   constructor(pid: number, samplesCpu = false) {
@@ -23,6 +25,7 @@ export class UsageMeter {
 
   start(): this {
     this.#peakBytes = 0;
+    this.#usesSrun = false;
     this.#sampleIn(programLimits.firstSampleMs);
     return this;
   }
@@ -32,6 +35,7 @@ export class UsageMeter {
       const { treeBytes } = await this.#tree.measure(this.#peakBytes);
       const cpuMs = await this.#cpuSoFarMs();
       if (this.#timer !== timer) return;
+      if (this.#tree.runs("srun")) this.#usesSrun = true;
       if (cpuMs !== undefined) this.#sampledMs = Math.max(this.#sampledMs ?? 0, cpuMs);
       this.#peakBytes = Math.max(this.#peakBytes, treeBytes);
       this.#sampleIn(Math.min(2 * waitMs, programLimits.sampleMs));
@@ -54,6 +58,7 @@ export class UsageMeter {
   async stop(own: CallUsage = {}): Promise<CallUsage> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
+    if (this.#usesSrun) return {};
     const peakBytes = Math.max(this.#peakBytes, own.peakBytes ?? 0) || undefined;
     if (own.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
     // Include running descendants, since a process pool may outlive the call. Very short calls skip this

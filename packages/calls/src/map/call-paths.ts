@@ -21,12 +21,15 @@ export function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
     // Constant arguments are tracked as part of the code, unless each call has its own working directory.
     const isOwn = (template: typeof program) =>
       [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
-    const templates = [...args, ...env.map(([, value]) => value), stdin ?? []].filter(isOwn);
+    // The index of a batch script is not a path, even if a folder has that name.
+    const variables = spec.script ? [] : env.map(([, value]) => value);
+    const templates = [...args, ...variables, stdin ?? []].filter(isOwn);
     const values = templates.flatMap((template) => {
       const words = fillWords(template, inputs, facts);
       // An argument that is a single placeholder is never parsed as an inline script.
       return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
     });
+    for (const path of spec.script?.files.indexed ?? []) values.push(fillText(path, inputs));
     if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, facts), []));
     return { folder, values, log: log ? resolve(folder, fillText(log, inputs, facts)) : undefined };
   } catch (error) {

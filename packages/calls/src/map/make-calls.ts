@@ -16,12 +16,12 @@ import {
 } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
+import { noteBegun } from "../begun-calls.js";
 import { type CallShare, setCallVariables } from "../call-variables.js";
 import { checkProducts, type DeclaredFiles, type FilePattern } from "../command/declared-files.js";
 import { CallInterruptedError } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { type PythonReport, resultToStore } from "../python/python-result.js";
-import { noteBegun } from "./begun-calls.js";
 import { type Callable, callOnce } from "./call-once.js";
 import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
 import { TaskWatch, type WatchRules } from "./call-watch.js";

@@ -12,6 +12,7 @@ import {
   readDeclared,
   readTemplate,
   runCommand,
+  templateText,
   textOf,
 } from "@acme/calls";
 import { checkOptions } from "@acme/protocol";
@@ -70,7 +71,8 @@ export type CommandFunction<T> = (...inputs: unknown[]) => Promise<T>;
  *
  * @param program - a name looked up in the worker's `PATH`, or a path
  * @param args - arguments with placeholders: `{0}`, `{1}` are inputs by position, `{subject}` is a field of an object
- *   input, `{0.path}` a field of the first input; `{files...}` expands to one argument per list entry. Other lists and
+ *   input, `{0.path}` a field of the first input, and `{0.name}`, `{0.stem}` and `{0.parent}` are parts of a path;
+ *   `{files...}` expands to one argument per list entry. Other lists and
  *   objects become JSON. `{taskId}`, `{seed}`, `{seed31}`, `{attempt}` and `{outputDir}` describe the call. Write `{{`
  *   and `}}` for literal braces
  * @returns a function of the inputs; it throws CommandFailedError, CommandStartError, CommandTimeoutError,
@@ -141,11 +143,23 @@ export function commandInputs(fn: object): number | undefined {
 export function commandNotes(fn: object, count: number): string[] {
   const spec = specs.get(fn);
   const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
-  if (file === undefined) return [];
-  const better = file.replace(/(\.\w+)?$/, "_{taskId}$1");
-  return [
-    `every call writes ${file}, overwriting the others: for one file per call, use ${better}`,
-  ];
+  const notes: string[] = [];
+  if (file !== undefined) {
+    const better = file.replace(/(\.\w+)?$/, "_{taskId}$1");
+    notes.push(
+      `every call writes ${file}, overwriting the others: for one file per call, use ${better}`,
+    );
+  }
+  const line =
+    spec && spec.ranks === undefined
+      ? [spec.program, ...spec.args].map(templateText).join(" ")
+      : "";
+  if (/\bmpi(?:run|exec)\b/.test(line) && !/\s--?np?\b/.test(line)) {
+    notes.push(
+      "in a SLURM job, mpirun starts one rank per task, and a job has one task: ask for more with ranks (--ranks)",
+    );
+  }
+  return notes;
 }
 
 function check(program: string, args: readonly string[], options: CommandOptions): void {

@@ -1,6 +1,7 @@
 // Checks a program's calls before any of them starts. Rejects placeholders that no input fills, and log
 // files shared by several calls, whose output would be interleaved or lost.
 
+import { hash } from "node:crypto";
 import {
   type CallFacts,
   CommandInputError,
@@ -25,6 +26,7 @@ export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec
 export function refuseProgramCalls(spec: CommandSpec, calls: MapCalls): void {
   const { count, argumentsOf } = calls;
   if (count === 0) return;
+  refuseOtherVariables(spec);
   if (argumentsOf !== undefined) refuseUnfilled(spec, count, argumentsOf);
   if (!calls.areNumbered && count > 1) refuseTaskId(spec, argumentsOf?.(0) ?? []);
   const { log, cwd } = spec;
@@ -140,3 +142,20 @@ const outputFlag = /^--?(?:o|out|output|outfile|out-file|output-file)$/;
 const fileName = /^[^{}$]*\.\w+$/;
 /** Matches `>` with a fixed file name, but not `>>`, which appends. */
 const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|[\s;&|)])/g;
+
+/** @internal Returns a hash of an environment variable, whose value may be secret. It is empty if that is unset. */
+export function variableHash(name: string): string {
+  const value = process.env[name];
+  return value ? hash("sha256", value).slice(0, 16) : "";
+}
+
+/** A batch script that is resumed from another shell would compute its remaining calls with other settings. */
+function refuseOtherVariables({ script }: CommandSpec): void {
+  for (const [name, expected] of Object.entries(script?.inherited ?? {})) {
+    if (variableHash(name) === expected) continue;
+    throw new ArgumentError(
+      `the script reads $${name}, which had another value when it was submitted: set it as before, or use ` +
+        "acme sbatch --update",
+    );
+  }
+}

@@ -1,9 +1,9 @@
 // Parses the limits that SLURM's accounting puts on one of this user's jobs from the output of `sacctmgr`.
 // They affect only acme's warnings and its additions to a request; SLURM decides whether a job may run.
-import { parseQosMemory } from "./partitions.js";
+import { parseQosMemory, parseTimeLimit } from "./partitions.js";
 
 export interface AccountingLimit {
-  /** CPUs, GPUs, or MiB of memory. */
+  /** CPUs, GPUs, MiB of memory, or milliseconds. */
   readonly amount: number;
   /** The source of the limit, such as `the quality of service short`. */
   readonly owner: string;
@@ -13,7 +13,7 @@ export interface AccountingLimit {
 
 /** The strictest limit on each resource; undefined where there is none. */
 export type AccountingLimits = Readonly<
-  Partial<Record<"cpus" | "gpus" | "memoryMib", AccountingLimit | undefined>>
+  Partial<Record<"cpus" | "gpus" | "memoryMib" | "timeMs", AccountingLimit | undefined>>
 >;
 
 /** Where a job is charged. An undefined account or quality of service stands for the user's default. */
@@ -25,14 +25,14 @@ export interface Charge {
   readonly qos: string | undefined;
 }
 
-/** The last columns of both formats, in this order. Associations have no limit per user. */
+/** The columns before `MaxWall` in both formats, in this order. Associations have no limit per user. */
 const scopes = ["per job", "per node", "for all its jobs together", "per user"] as const;
 const limitColumns = "MaxTRES,MaxTRESPerNode,GrpTRES";
 
 /** For `sacctmgr --parsable2 --noheader show user NAME withassoc`. */
-export const associationFormat = `Cluster,DefaultAccount,Account,Partition,DefaultQOS,QOS,${limitColumns}`;
+export const associationFormat = `Cluster,DefaultAccount,Account,Partition,DefaultQOS,QOS,${limitColumns},MaxWall`;
 /** For `sacctmgr --parsable2 --noheader show qos`. */
-export const qosFormat = `Name,Flags,${limitColumns},MaxTRESPerUser`;
+export const qosFormat = `Name,Flags,${limitColumns},MaxTRESPerUser,MaxWall`;
 
 interface LimitSource {
   readonly owner: string;
@@ -53,6 +53,10 @@ export function parseAccountingLimits(
     cpus: strictest(sources, count("cpu")),
     gpus: strictest(sources, count("gres/gpu")),
     memoryMib: strictest(sources, parseQosMemory),
+    timeMs: strictest(
+      sources.map(({ owner, lists }) => ({ owner, lists: lists.slice(-1) })),
+      (text) => parseTimeLimit(text) ?? null,
+    ),
   };
 }
 

@@ -17,7 +17,7 @@ import { requestWarnings } from "./request-warnings.js";
 import { memoryOptions, type Setup } from "./setup-options.js";
 import { type Demand, fillNodes } from "./whole-nodes.js";
 
-interface JobSize {
+export interface JobSize {
   readonly options: JobQueueOptions & { readonly nWorkers: number };
   /** A description of the request, which follows "asking for". */
   readonly text: string;
@@ -71,9 +71,25 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
   const each = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
   const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: isOwn ? memoryMib : null };
   return {
-    options: { ...memoryOptions(memoryMib, jobMib), ...slots, processes, nWorkers },
+    options: {
+      ...memoryOptions(memoryMib, jobMib),
+      ...slots,
+      ...tasksFor(setup, cores),
+      processes,
+      nWorkers,
+    },
     text: `${counted(nWorkers, "worker")} in ${facts.partition.name}: ${each}`,
     warnings: requestWarnings(setup, job, facts),
+  };
+}
+
+/** Requests one task for each MPI rank, if the job's cores can be divided among them. */
+function tasksFor({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions {
+  const { jobExtraDirectives: directives = [] } = cluster;
+  const hasTasks = directives.some((line) => /(?:^|\s)(?:--ntasks|-n)/.test(line));
+  if (ranks === 1 || cores % ranks !== 0 || hasTasks) return {};
+  return {
+    jobExtraDirectives: [`--ntasks=${ranks}`, `--cpus-per-task=${cores / ranks}`, ...directives],
   };
 }
 

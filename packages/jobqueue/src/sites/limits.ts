@@ -4,6 +4,10 @@
 export const siteLimits = Object.freeze({
   /** The default maximum number of workers. It may be exceeded to fill the last node. */
   workersUnasked: 100,
+  /** The time that is added to the `--time` of a batch script, during which further calls may start in its job. */
+  scriptExtraMs: 600_000,
+  /** The most jobs that a batch script has in the queue, which is SLURM's default size limit for arrays. */
+  scriptJobs: 1_000,
   /** The default maximum number of whole nodes, however few calls fit on each. */
   nodesUnasked: 10,
   /** The minimum memory per worker when a whole node is divided among workers. */

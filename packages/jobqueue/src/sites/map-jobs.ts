@@ -15,9 +15,12 @@ import type { StatusLine } from "./status-line.js";
 /** The timeout that the status line shows without `setupTimeout`. The wait continues after it. */
 const waitMs = 60_000;
 
-export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
-  workers ??
-  (calls === undefined ? undefined : Math.max(1, Math.min(calls, siteLimits.workersUnasked)));
+export function workersFor({ workers, calls, script }: ProvideOptions): number | undefined {
+  if (calls === undefined) return workers;
+  // Like an array, a batch script queues a job for each call.
+  if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));
+  return workers ?? Math.max(1, Math.min(calls, siteLimits.workersUnasked));
+}
 
 /** Whether a cluster starts with only its adopted jobs, and leaves it to the map to request more. */
 export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>

@@ -1,5 +1,7 @@
 // Parses SLURM's partitions, with their limits, node sizes and QOS.
+import { slurm } from "../drivers/slurm.js";
 import { BatchOutputError } from "../errors.js";
+import { readWalltime } from "../options/walltime.js";
 
 /** The properties of a SLURM partition that affect requests for memory and cores. */
 export interface Partition {
@@ -15,6 +17,9 @@ export interface Partition {
   /** Asking for more per core makes SLURM allot more cores. */
   readonly maxMemPerCpuMib: number | null;
   readonly maxMemPerNodeMib: number | null;
+  /** Time limits of a job. Undefined if they are not set. */
+  readonly defaultTimeMs?: number | undefined;
+  readonly maxTimeMs?: number | undefined;
   readonly qos: string | null;
   /** Memory of its largest node; null: unknown. */
   readonly nodeMemoryMib: number | null;
@@ -57,6 +62,8 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
       defMemPerNodeMib: limitOf(fields.get("DefMemPerNode")),
       maxMemPerCpuMib: limitOf(fields.get("MaxMemPerCPU")),
       maxMemPerNodeMib: limitOf(fields.get("MaxMemPerNode")),
+      defaultTimeMs: parseTimeLimit(fields.get("DefaultTime")),
+      maxTimeMs: parseTimeLimit(fields.get("MaxTime")),
       qos: qosOf(fields.get("QoS")),
       nodeMemoryMib: largest?.memoryMib ?? null,
       nodeCpus: largest?.cpus ?? null,
@@ -75,6 +82,14 @@ export function parseQosMemory(sacctmgr: string): number | null {
   const [, amount = "", unit = ""] = match;
   const power = ["K", "M", "G", "T", "P"].indexOf(unit.toUpperCase() || "M") - 1;
   return Math.floor(Number(amount) * 1024 ** power);
+}
+
+/** Returns a time limit in milliseconds, Infinity for `UNLIMITED`, and undefined if none is set. */
+export function parseTimeLimit(value: string | number | null | undefined): number | undefined {
+  if (!value || !/^(?:\d|unlimited|infinite)/i.test(`${value}`)) return undefined;
+  return (
+    readWalltime({ name: "walltime", value }, slurm.timeForm).walltimeMs ?? Number.POSITIVE_INFINITY
+  );
 }
 
 function parseNodeKinds(sinfo: string): Map<string, NodeKind> {

@@ -2,6 +2,7 @@
 // that are passed to the cluster.
 
 import { existsSync } from "node:fs";
+import type { ProvideOptions } from "@acme/client";
 import { parseDurationMs } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
 import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
@@ -59,6 +60,8 @@ export interface Setup {
   readonly asksForNone?: boolean;
   /** Set for a map, whose jobs may be enlarged to fill whole nodes. The jobs of a setup function never are. */
   readonly demand?: Demand;
+  readonly script?: ProvideOptions["script"];
+  readonly ranks?: number | undefined;
   readonly processes: number;
   readonly atLeast: number;
   readonly timeoutMs: number;

@@ -33,6 +33,7 @@ import {
 } from "./list-partitions.js";
 import { parseMemory } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
+import { sizeScriptJobs } from "./script-jobs.js";
 import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { optionsOfPlace, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
@@ -78,7 +79,7 @@ interface WorkersStart {
 export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | null> {
   const { setup, line, signal } = start;
   const commands = new Commands();
-  const isNamed = setup.partition !== undefined && setup.partition !== "auto";
+  const isNamed = setup.partition !== null && setup.partition !== "auto";
   const partitions = await listPartitions(commands, isNamed);
   if (partitions === null) return null;
   signal?.throwIfAborted();
@@ -145,7 +146,13 @@ async function startOn(
     cushionMib: setup.cushionMib,
   });
   const facts = await sizeFacts(setup, partition, commands);
-  const { options, text, warnings } = sizeJobs(setup, { ...facts, memFromQos: site.memFromQos });
+  const { options, text, warnings } = setup.script
+    ? sizeScriptJobs(setup, setup.script, {
+        ...facts,
+        ...configuredJob("slurm", loadConfig()),
+        partitions,
+      })
+    : sizeJobs(setup, { ...facts, memFromQos: site.memFromQos });
   for (const warning of warnings) line.say(`warning: ${warning}`);
   if (!setup.asksForNone) line.say(`asking for ${text}`);
   return SLURMCluster.start({

@@ -73,6 +73,8 @@ export const slurmProvider: ClusterProvider = {
     const setup = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: wish.needs !== undefined,
+      script: wish.script,
+      ranks: wish.ranks,
       call: callMemoryOf(wish),
       coordinatorMib: coordinatorMibOf(wish),
       asksForNone: asksForNone(wish),

@@ -141,6 +141,12 @@ const resources = {
     kept: true,
     perCall: true,
   },
+  ranks: {
+    flag: "--ranks <n>",
+    help: "MPI processes of each call; asks SLURM for that many tasks",
+    parse: "count",
+    kept: true,
+  },
   batchSystem: {
     flag: "--batch-system <name>",
     help: "batch system: slurm (default if available), pbs, sge, lsf, moab, htcondor, oar",
@@ -359,7 +365,6 @@ const withoutFlag = {
   maxInFlight: { kept: true },
   resources: { kept: true },
   slots: { kept: true },
-  ranks: { kept: true },
   executor: { kept: true },
   memoryBytes: { kept: true },
   maxDurationMs: { kept: true },

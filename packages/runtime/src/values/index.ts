@@ -13,6 +13,7 @@ export {
   ownedBytes,
   totalBytes,
 } from "./objects.js";
+export { exportScriptJob, parseScriptJob, scriptJobVariable } from "./script-job.js";
 export { timeLimitWarning } from "./signals.js";
 export {
   asFloat,

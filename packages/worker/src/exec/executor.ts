@@ -59,6 +59,7 @@ export interface ExecContext {
   cleansUp(ms: number): void;
   /** Stops the processes that executors keep between tasks, and resolves when they have exited. */
   endKeptProcesses(): Promise<unknown>;
+  retireWorker(): void;
   emit(event: ExecEvent): void;
   /** Emits an execution's outcome, and holds its value until the store takes it. */
   end(execution: Execution, outcome: Outcome, value?: StoredValue): void;
@@ -331,6 +332,9 @@ export abstract class Executor {
           this.#writer.add({ type: "signal", signal: this.context.signal() });
           this.flush();
         });
+        return;
+      case "asks-retire":
+        this.context.retireWorker();
         return;
       case "asks-end-processes":
         void this.context.endKeptProcesses().then(() => {

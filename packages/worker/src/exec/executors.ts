@@ -50,6 +50,8 @@ export interface ExecutorsOptions {
   readonly signal?: (() => JobSignal | null) | undefined;
   /** Called when a cancelled task needs this long to stop its programs. */
   readonly onCleanUp?: ((ms: number) => void) | undefined;
+  /** Called when a task wants the worker to retire. */
+  readonly onRetire?: (() => void) | undefined;
   /** The GPUs to divide among the slots. If undefined, GPU visibility is left unchanged. */
   readonly gpus?: readonly string[] | undefined;
   /** Called when an executor cannot be ended: the process should be restarted. */
@@ -257,6 +259,7 @@ export class Executors {
       cluster: options.cluster ?? (() => ({ address: "", security: undefined })),
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
+      retireWorker: options.onRetire ?? (() => {}),
       endKeptProcesses: () =>
         Promise.all(
           this.#slots.flatMap((slot) => slot.executors.map((one) => one.endKeptProcesses())),

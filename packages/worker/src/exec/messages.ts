@@ -133,6 +133,8 @@ export type Report =
   | { type: "asks-signal" }
   /** A task wants all executors of the worker to end the processes that they keep. */
   | { type: "asks-end-processes" }
+  /** A task wants to be the last one that this worker starts. */
+  | { type: "asks-retire" }
   /** A cancelled task needs this long to stop its programs. */
   | { type: "cleans-up"; executionId: ExecutionId; ms: number }
   /** How long the executor's kept processes need to exit, or null if none remain. */

@@ -259,6 +259,7 @@ class RunningWorker implements WorkerServer {
       workerAddress: address,
       cluster: () => ({ address: this.#link.address, security: this.#options.security }),
       signal: () => this.#signal,
+      onRetire: () => this.leave(Number.POSITIVE_INFINITY, "its job can take no further call"),
       onCleanUp: this.#hooks.onCleanUp,
       gpus: this.#options.gpus,
       onStuck: ({ message }) => this.#hooks.onStuck?.(message),

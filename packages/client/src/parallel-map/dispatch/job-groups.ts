@@ -1,5 +1,6 @@
 // Decides which clusters a map needs for its remaining calls: one per job size, or a single cluster for all
 // calls.
+import { commandSpec } from "../../command/command.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import { type CallRequest, differInSize } from "../inputs/call-requests.js";
 import { clusterWish } from "../options/cluster-options.js";
@@ -94,7 +95,15 @@ export function jobWish(
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
   const wish = clusterWish({ ...options, ...own }, calls, estimateMemory);
-  return { ...wish, delayedStart, mostWorkers: options.nWorkers, jobName: fn.name || "anonymous" };
+  const { script, ranks } = commandSpec(fn) ?? {};
+  return {
+    ...wish,
+    script,
+    ranks,
+    delayedStart,
+    mostWorkers: options.nWorkers,
+    jobName: fn.name || "anonymous",
+  };
 }
 
 /**

@@ -42,6 +42,8 @@ interface CodeText {
 /** @param known - the files of the code, if a plan has found them already */
 export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles): string[] {
   const { fn, inputs, options } = definition;
+  // Under `acme sbatch`, all of these habits work.
+  if (commandSpec(fn)?.script) return [];
   const texts = codeTexts(definition, known ?? codeFiles(fn));
   const spec = commandSpec(fn);
   const given = spec?.env.map(([name]) => name) ?? [];
@@ -145,6 +147,7 @@ function directiveWarnings(texts: readonly CodeText[], reader: Reader): string[]
   ];
   const word = directive.exec(script.text)?.[0];
   return [
-    `the ${word} lines of ${script.name} are not read: ask for resources with ${options.join(", ")}`,
+    `the ${word} lines of ${script.name} are not read: ask for resources with ${options.join(", ")}` +
+      (word === "#SBATCH" ? `, or run it unchanged with acme sbatch ${script.name}` : ""),
   ];
 }

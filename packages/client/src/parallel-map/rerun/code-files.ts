@@ -2,6 +2,7 @@
 // and data such as a configuration file. How they are found depends on the kind of function.
 
 import { createRequire } from "node:module";
+import type { ScriptFiles } from "@acme/calls";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
@@ -22,6 +23,8 @@ export interface CodeFiles {
   readonly data: readonly string[];
   /** Folders named in the constant part of a command. Their files count as inputs of every call, not as code. */
   readonly folders: readonly string[];
+  /** The globs in a batch script. Their matches are input of all calls, like the files of a folder. */
+  readonly globs?: ScriptFiles["globs"] | undefined;
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
 }

@@ -19,6 +19,7 @@ import {
   taskIdAt,
   updateText,
 } from "@acme/runs";
+import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { pickledOf } from "../../python/python-function.js";
 import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
@@ -109,7 +110,9 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     update: updates,
     acceptsNewCode: acceptNewCode,
     // Be strict with Python maps, since a notebook's next cell uses the results regardless of warnings.
-    isStrict: now !== undefined && !isRestored(map.fn),
+    // For a batch script, a changed file may give every index another meaning.
+    isStrict:
+      (now !== undefined && !isRestored(map.fn)) || commandSpec(map.fn)?.script !== undefined,
     redo,
   };
   const stored = {

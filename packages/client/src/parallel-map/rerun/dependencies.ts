@@ -1,10 +1,11 @@
 // Collects the files that calls are known to depend on before they run: files and folders named by their
 // arguments, and declared files. Since many calls may share many files, these are kept in groups, and each
 // group is inspected once. The plan decides whether they have changed.
+
 import { hash } from "node:crypto";
 import { join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type FilePattern, filesNamedBy, filesOf } from "@acme/calls";
+import { type FilePattern, filesNamedBy, filesOf, tinyglobby } from "@acme/calls";
 import {
   type CallList,
   type FileGroup,
@@ -24,6 +25,7 @@ import {
   taskIdAt,
   type WatchedFiles,
 } from "@acme/runs";
+import { addTo } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
@@ -38,7 +40,7 @@ interface Looking {
   readonly survey: FileSurvey;
   readonly observations: Observations;
   /** Scripts and their data count as code, even if a call's arguments name them. */
-  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs">;
 }
 
 /**
@@ -47,6 +49,19 @@ interface Looking {
  */
 const isRewritten = (before: FileVersion, now: FileVersion): boolean =>
   !hasSameSizeAndTime(before, now) && !hasSameContent(before, now);
+
+/** Returns the files and folders that a shell would list, except run folders. */
+function globMatches(folder: string, pattern: string): string[] {
+  const how = {
+    cwd: folder,
+    onlyFiles: false,
+    onlyDirectories: pattern.endsWith("/"),
+    expandDirectories: false,
+  };
+  return tinyglobby()
+    .globSync(pattern, how)
+    .filter((name) => !(name.endsWith("/") && statOf(join(folder, name, ".acme"))));
+}
 
 export class Dependencies {
   /** The declared outputs, by call position. */
@@ -87,9 +102,8 @@ export class Dependencies {
     // A command sees only the arguments that appear in its command line.
     const shared = commandSpec(fn) === undefined ? inputs.shared : this.#looking.code.folders;
     const values = count > 0 ? shared : [];
-    this.#shared = this.#sharedGroups(
-      this.#named({ values, folder: cwd, log: undefined, makes: [] }),
-    );
+    const named = this.#named({ values, folder: cwd, log: undefined, makes: [] });
+    this.#shared = this.#sharedGroups([...named, ...this.#globGroups()]);
     for (const group of this.#shared) this.uses.set(group, Number.POSITIVE_INFINITY);
     const filesAt = callFilesOf(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
     for (let at = 0; at < count; at++) {
@@ -146,7 +160,7 @@ export class Dependencies {
   }
 
   #folderGroup(folder: string): FileGroup | undefined {
-    const { survey, observations } = this.#looking;
+    const { observations } = this.#looking;
     // Skip folders such as `.` and `/` that contain the whole project, whose logs and notes change
     // constantly.
     const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
@@ -157,7 +171,25 @@ export class Dependencies {
       this.temporaryFolders.add(folder);
       return undefined;
     }
-    const names = filesInFolder(folder);
+    return this.#listedGroup(folder, filesInFolder(folder));
+  }
+
+  /** Returns one group for each folder with globs, unless that folder is already watched as a whole. */
+  #globGroups(): FileGroup[] {
+    const byFolder = new Map<string, string[]>();
+    for (const { folder, pattern } of this.#looking.code.globs ?? [])
+      addTo(byFolder, folder, pattern);
+    return [...byFolder].flatMap(([folder, patterns]) => {
+      if (this.#ofPath.get(folder) !== undefined || this.#looking.observations.appeared.has(folder))
+        return [];
+      const names = patterns.flatMap((pattern) => globMatches(folder, pattern));
+      return this.#listedGroup(folder, [...new Set(names)].sort()) ?? [];
+    });
+  }
+
+  /** @param names - relative to the folder; undefined if there are too many */
+  #listedGroup(folder: string, names: readonly string[] | undefined): FileGroup | undefined {
+    const { survey } = this.#looking;
     if (names === undefined || names.length > this.#folderRoom) {
       this.largeFolders.add(folder);
       return undefined;

@@ -174,7 +174,7 @@ function firstLineOf(path: string): string {
   return start.toString("latin1", 0, orElse(read, 0)).split("\n", 1).join();
 }
 
-function languageOf(path: string): LanguageName | undefined {
+export function languageOf(path: string): LanguageName | undefined {
   const names = Object.keys(languages) as LanguageName[];
   const byName = names.find((name) => languages[name].extension.test(path));
   if (byName !== undefined) return byName;

@@ -97,7 +97,7 @@ function notWatchedBy(map: MapInFolder, compared: Comparison, run: RunFile): str
     [...folders].map((one) => shownPath(one, map.cwd));
   const large = shown(files.dependencies.largeFolders);
   const temporary = shown(files.dependencies.temporaryFolders);
-  const lacksCode = isProgram && codeFiles.scripts.length === 0;
+  const lacksCode = isProgram && !commandSpec(map.fn)?.script && codeFiles.scripts.length === 0;
   return [
     ...(lacksCode ? ["the program's code (no script or program file was found to watch)"] : []),
     isObserved(map)
@@ -108,6 +108,6 @@ function notWatchedBy(map: MapInFolder, compared: Comparison, run: RunFile): str
     ...(temporary.length === 0 ? [] : [`temporary folders (${firstOf(temporary, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
     "installed packages",
-    "environment variables",
+    commandSpec(map.fn)?.script ? "variables that only its programs read" : "environment variables",
   ];
 }

@@ -18,12 +18,17 @@ export function programFiles(spec: CommandSpec) {
   // An indirectly referenced script that the program writes is an output, not code.
   const sourced = [...found].filter((path) => !direct.has(path) && !written.has(path));
   const code = [...direct, ...sourced];
+  const { scripts: ofBatch = [], named: inBatch = [], globs } = spec.script?.files ?? {};
+  code.push(...ofBatch.filter((path) => isFile(path) && !code.includes(path)));
   return {
+    globs,
     scripts: code,
     sourced,
     rewritten: code.filter((path) => written.has(path)),
-    data: named.filter((path) => !code.includes(path)),
-    folders: namedFolders,
+    data: [...new Set([...named, ...inBatch.filter(isFile)])].filter(
+      (path) => !code.includes(path),
+    ),
+    folders: [...new Set([...namedFolders, ...inBatch.filter(isFolder)])],
     modules: [],
   };
 }

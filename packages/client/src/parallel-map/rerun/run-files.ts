@@ -54,7 +54,7 @@ interface FilesRequest {
   readonly results: ReadonlyMap<number, ResultFacts>;
   readonly record: FileRecord;
   readonly observations: Observations;
-  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs">;
   /** When a call of the run may last have been running. */
   readonly activeUntilMs: number;
   /** Whether calls have run since the last check of the files that no call watches. */

@@ -225,9 +225,13 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
 
 /** Returns a script's references to other files, in the order in which they must be processed. */
 export function mentionsIn(text: string, language: LanguageName): Mention[] {
-  const { comment, rules } = languages[language];
+  const code = withoutComments(text, language);
+  return languages[language].rules.flatMap((rule) => rule(code));
+}
+
+export function withoutComments(text: string, language: LanguageName): string {
+  const { comment } = languages[language];
   // Match string literals too, so that comment markers inside them are ignored.
   const parts = new RegExp(`${literal.source}|(${comment.source})`, "gm");
-  const code = text.replace(parts, (part, _double, _single, found) => (found ? " " : part));
-  return rules.flatMap((rule) => rule(code));
+  return text.replace(parts, (part, _double, _single, found) => (found ? " " : part));
 }

@@ -5,9 +5,11 @@ import { findRun } from "@acme/runs";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
 import { restoreInputs } from "./restore-run.js";
-import { storedKeywords } from "./stored-code.js";
+import { storedCommand, storedKeywords } from "./stored-code.js";
 
 interface StoredShellRun {
+  /** The `SLURM_ARRAY_JOB_ID` of a batch script's run. */
+  readonly arrayId: number | undefined;
   /** The value that was passed to `calledFromShell`, or undefined for older runs that did not record it. */
   readonly namedArguments: number | undefined;
   /** The arguments of its calls; undefined if they were too large to be stored. */
@@ -24,6 +26,7 @@ export async function storedShellRun(
   if (storedRun === undefined || keywords === undefined) return undefined;
   return {
     namedArguments: keywords[namedArgumentsMarker] as number | undefined,
+    arrayId: (await storedCommand(storedRun))?.script?.arrayId,
     async calls() {
       const inputs = await restoreInputs(storedRun, { skipsCode: true }).catch(() => undefined);
       if (inputs === undefined) return undefined;

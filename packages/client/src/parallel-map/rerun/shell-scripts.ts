@@ -31,23 +31,32 @@ const launchers = new Set([
 /** Stands for the script itself. */
 export const ownName = "$0";
 
+/** Lets a caller supply the script's variables, and see the words of each command. */
+interface ShellReader {
+  readonly variables: Map<string, string>;
+  onCommand(words: readonly string[]): void;
+}
+
 const tokens = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
 const hereDocuments = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
 
 /** Returns the file references in a shell script whose comments have been removed. */
-export function shellMentions(script: string): Mention[] {
+export function shellMentions(script: string, reader?: ShellReader): Mention[] {
   const mentions: Mention[] = [];
-  const variables = new Map([
-    ["0", ownName],
-    ["BASH_SOURCE", ownName],
-    ["HOME", "~"],
-    ["PWD", "."],
-  ]);
+  const variables =
+    reader?.variables ??
+    new Map([
+      ["0", ownName],
+      ["BASH_SOURCE", ownName],
+      ["HOME", "~"],
+      ["PWD", "."],
+    ]);
   let words: string[] = [];
   let isRedirected = false;
   const text = withoutSubstitutions(withoutHereDocuments(script, mentions));
   for (const [token] of `${text.replaceAll(/\\\r?\n/g, " ")}\n`.matchAll(tokens)) {
     if (/^[;&|()\n]$/.test(token)) {
+      reader?.onCommand(words);
       mentions.push(...commandMentions(words));
       words = [];
     } else if (!token.startsWith(">")) {

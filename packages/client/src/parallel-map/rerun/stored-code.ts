@@ -103,7 +103,8 @@ const codeOf = (frames: Frames): Code => ({
 
 /** Serializes a command. Its declared files are stored but not hashed, since they do not affect results. */
 async function commandCode(command: CommandSpec): Promise<Code> {
-  const { files: _, ...rest } = command;
+  const { files: _, ...others } = command;
+  const rest = { ...others, script: command.script?.identity };
   const { frames } = await encodeValue({ command });
   return { hash: createHash("sha256").update(JSON.stringify(rest)).digest("hex"), frames };
 }
@@ -145,6 +146,10 @@ export async function storedPickled(storedRun: StoredRun): Promise<PickledFuncti
   return code && pickledIn(await dataIn(code.frames));
 }
 
+/** Returns the command of a run, or undefined if it has a function. */
+export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec | undefined> =>
+  (await readCode(storedRun, undefined)).command;
+
 type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
 
 async function dataIn(frames: Frames): Promise<StoredData | undefined> {
@@ -172,6 +177,8 @@ export async function codeDifferences(
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const before = await readCode(storedRun, move);
     if (before.hash === code.hash) return [];
+    if (before.command?.script)
+      return ["the script, or an argument, variable or range that it uses, changed"];
     if (before.command !== undefined) return ["the command, its options or its directory changed"];
     const changes = (await pickledChanges(before, code)) ?? codeChanges(before.frames, code.frames);
     return changes.length === 0 ? unknown : changes;

@@ -50,7 +50,7 @@ export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origi
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];
 
 /** Flags that take shell commands, which may contain passwords and are therefore hidden. */
-const privateFlags = /^--(?:prologue|then)$/;
+const privateFlags = /^--(?:prologue|then|export)$/;
 
 /** The command as it was typed, without the values of environment variables. */
 export function commandLine([node = "", script = "", ...args]: readonly string[]): string {

@@ -6,7 +6,7 @@ import { displayAs } from "@acme/cluster";
 import { fileNameOf, type HashFiles, stackValues } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import type { Client } from "../../client.js";
-import { commandNotes } from "../../command/command.js";
+import { commandNotes, commandSpec } from "../../command/command.js";
 import { InterruptedError } from "../../errors.js";
 import { packerOf } from "../../graph/packers.js";
 import { pythonFacts } from "../../python/python-function.js";
@@ -109,6 +109,8 @@ export class MapRun<R, O extends Output = "files">
       this.#storage = storageRules(options);
       checkCallsPerProcess(definition);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
+      // A call of a batch script may have to move to another job, without taking other calls along.
+      if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, alone: true };
       if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {

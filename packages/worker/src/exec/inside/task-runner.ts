@@ -366,6 +366,7 @@ export class TaskRunner {
           this.#awaitingProcesses.push(resolve);
           this.#port.tell({ type: "asks-end-processes" });
         }),
+      retireWorker: () => this.#port.tell({ type: "asks-retire" }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {

@@ -1,0 +1,84 @@
+// Runs the scripts of `fixtures/array-scripts.txt` with sbatch and with `acme sbatch`, and compares what they leave.
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { execa } from "execa";
+import { expect } from "vitest";
+import { program } from "../harness/acme-command.js";
+import type { SlurmFarm } from "./farm.js";
+
+interface ScriptCase {
+  readonly name: string;
+  readonly words: string;
+  readonly files: Readonly<Record<string, string>>;
+}
+
+const text = readFileSync(new URL("./fixtures/array-scripts.txt", import.meta.url), "utf8");
+
+export const scriptCases = text
+  .split(/^=== /m)
+  .slice(1)
+  .map((section): ScriptCase => {
+    const [, name = "", words = "", rest = ""] = /^(.*?): (.*?)\n(.*)$/s.exec(section) ?? [];
+    const files = `job.sh\n${rest}`.split(/^--- /m).map((file) => file.split(/\n(.*)/s));
+    return { name, words, files: Object.fromEntries(files) };
+  });
+
+/** Creates a project folder that the nodes can see. */
+export function scriptFolder(farm: SlurmFarm, files: ScriptCase["files"]): string {
+  const folder = mkdtempSync(join(farm.shared, "script-"));
+  const data = {
+    "subjects.txt": "a\nb\nc\n",
+    "data/a.dat": "x\n",
+    "data/b.dat": "yy\n",
+    "data/c.dat": "zzz\n",
+  };
+  for (const name of ["logs", "out"]) mkdirSync(join(folder, name));
+  for (const [name, content] of Object.entries({ ...data, ...files })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
+    writeFileSync(join(folder, name), content);
+  }
+  return folder;
+}
+
+/** Returns the name and content of each file, without the job ids and the folder's own path. */
+function contentsOf(folder: string): string[] {
+  const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
+  return names
+    .filter((name) => !name.startsWith(".acme-sbatch") && statSync(join(folder, name)).isFile())
+    .map((name) =>
+      `${name}: ${readFileSync(join(folder, name), "utf8")}`.replaceAll(folder, "HERE"),
+    )
+    .map((one) =>
+      one.replaceAll(/(?<=slurm-|fit_|results\/|job )\d+|(?<=logs\/)\d+(?=\.out)/g, "ID"),
+    )
+    .sort();
+}
+
+export async function expectSameAsSbatch(
+  farm: SlurmFarm,
+  { name, words, files }: ScriptCase,
+): Promise<void> {
+  const run = async (file: string, ...first: string[]) => {
+    const cwd = scriptFolder(farm, files);
+    const earlier = words.includes("EARLIER")
+      ? await farm.sbatch("sleep 8; echo ready > prepared", `--chdir=${cwd}`, "--output=/dev/null")
+      : "";
+    const env = { ...farm.env, "BASH_FUNC_module%%": '() { echo "module $*"; }' };
+    const all = [...first, "--wait", ...words.replace("EARLIER", earlier).split(" ")];
+    const { exitCode, stderr } = await execa(file, all, { cwd, env, reject: false });
+    expect(exitCode, `${cwd}: ${stderr}`).toBe(name === "failure" ? 1 : 0);
+    return contentsOf(cwd);
+  };
+  const [expected, actual] = await Promise.all([
+    run("sbatch"),
+    run(process.execPath, program, "sbatch"),
+  ]);
+  expect(actual).toEqual(expected);
+}

@@ -1,0 +1,50 @@
+// Sends the mail of `--mail-type` once for a run. Compute nodes often have no mailer, and the worker jobs would
+// each send their own mail. So an empty job with the run's name and outcome is submitted, and SLURM reports that.
+import { shellQuote } from "@acme/runtime/text";
+import type { Directives } from "./directives.js";
+
+const wants = (directives: Directives, types: RegExp): boolean =>
+  (directives.get("mail-type") ?? "")
+    .toUpperCase()
+    .split(",")
+    .some((type) => type === "ALL" || types.test(type));
+
+/** Returns a shell command that submits the empty job. */
+function mailJob(directives: Directives, jobName: string, ...own: string[]): string {
+  const submit = (names: readonly string[]) => {
+    const given = names
+      .filter((name) => directives.has(name))
+      .map((name) => `--${name}=${directives.get(name)}`);
+    const fixed = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
+    return ["sbatch", ...fixed, ...given, ...own].map(shellQuote).join(" ");
+  };
+  const anywhere = ["mail-user", "account", "clusters"];
+  // The run's partition may refuse a job without GPUs.
+  return `${submit([...anywhere, "partition", "qos", "reservation", "constraint"])} || ${submit(anywhere)}`;
+}
+
+/** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */
+export function endMail(directives: Directives, jobName: string): string | undefined {
+  if (!wants(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return undefined;
+  const done = wants(directives, /^END$/)
+    ? mailJob(directives, jobName, "--mail-type=END", "--wrap=true")
+    : ":";
+  const failed = mailJob(directives, jobName, "--mail-type=FAIL", "--wrap=false");
+  return `if [ "$ACME_RUN_STATE" = done ] && [ "$ACME_FAILED" = 0 ]; then ${done}; else ${failed}; fi`;
+}
+
+/** Returns the shell command for the mail at the start of the run's first job, or undefined if none is wanted. */
+export function beginMail(
+  directives: Directives,
+  jobName: string,
+  firstJob: string,
+): string | undefined {
+  if (!wants(directives, /^BEGIN$/)) return undefined;
+  return mailJob(
+    directives,
+    jobName,
+    "--mail-type=BEGIN",
+    `--dependency=after:${firstJob}`,
+    "--wrap=true",
+  );
+}

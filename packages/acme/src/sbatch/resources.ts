@@ -1,0 +1,99 @@
+// Translates a script's directives into the options of a map, for SLURM or for this machine.
+import { availableParallelism } from "node:os";
+import { type DetachOptions, mapLimits } from "@acme/client";
+import { machineMemoryBytes } from "@acme/runtime";
+import { formatWalltime } from "@acme/runtime/text";
+import { MapUsageError } from "../errors.js";
+import { parseBatchSignal, parseMib, parseMinutes } from "./directive-values.js";
+import { type Directives, directiveText } from "./directives.js";
+
+/** The options that cannot work, with the reason and the alternative. */
+const refused: Readonly<Record<string, string>> = {
+  parsable:
+    "a run has no single job id. It prints its folder; start the next step with --then, or after --wait",
+  hold: "the jobs that a run submits later would be held too. Use --begin or --dependency",
+  "test-only": "use --dry-run",
+  wrap: "put the command into a script, or use acme map --shell --command",
+  "export-file": "use --export=ALL,NAME=value",
+  container: "the worker would run in it too. Start the container inside the script",
+  uid: "run acme as that user",
+};
+
+/** @throws MapUsageError */
+export function refuseDirectives(directives: Directives): void {
+  for (const [name, why] of Object.entries(refused)) {
+    if (directives.has(name)) throw new MapUsageError(`--${name} cannot be used: ${why}`);
+  }
+  if (/aftercorr/i.test(directives.get("dependency") ?? "")) {
+    throw new MapUsageError(
+      "--dependency=aftercorr cannot be used, since an index has no job of its own: use afterok, or put " +
+        "both steps into one script",
+    );
+  }
+}
+
+/** The options that acme carries out itself. All others are passed on to the jobs. */
+const ours = new Set([
+  ...["array", "output", "error", "input", "open-mode", "chdir", "time", "account", "comment"],
+  ...["mail-type", "mail-user", "wait", "quiet", "verbose"],
+]);
+
+/** Returns the size of one call. @throws MapUsageError */
+export function callSize(directives: Directives) {
+  const count = (name: string) => {
+    const text = directives.get(name);
+    if (text === undefined) return undefined;
+    // `--nodes` may be a range.
+    if (/^0*[1-9]\d*(?:-\d+)?$/.test(text)) return Number.parseInt(text, 10);
+    throw new MapUsageError(`--${name}=${text}: give a whole number of at least 1`);
+  };
+  const mib = (name: string) => parseMib(name, directives.get(name) ?? "0") || undefined;
+  const cpus = count("cpus-per-task") ?? 1;
+  const nodes = count("nodes") ?? 1;
+  const tasks = count("ntasks") ?? nodes * (count("ntasks-per-node") ?? 1);
+  const cpusPerNode = cpus * Math.min(tasks, count("ntasks-per-node") ?? Math.ceil(tasks / nodes));
+  const perCpuMib = mib("mem-per-cpu");
+  const time = directives.get("time");
+  return {
+    ...{ cpus, tasks, cpusPerNode },
+    // SLURM may allocate more CPUs than were requested, and memory per CPU has to grow with them.
+    hasMemoryPerCpu: !directives.has("mem"),
+    memoryMib: perCpuMib ? perCpuMib * cpusPerNode : mib("mem"),
+    minutes: time === undefined ? undefined : parseMinutes(time),
+  };
+}
+
+export function slurmOptions(directives: Directives): DetachOptions {
+  const { memoryMib, minutes } = callSize(directives);
+  const [partition, secondPartition] = directives.get("partition")?.split(",") ?? [];
+  const isPassedOn = ([name, value]: readonly [string, string]) => {
+    if (name === "mem" || name === "mem-per-cpu") return memoryMib === undefined;
+    if (name === "partition") return secondPartition !== undefined;
+    return name === "signal" ? parseBatchSignal(value) === undefined : !ours.has(name);
+  };
+  const walltime =
+    minutes && (Number.isFinite(minutes) ? formatWalltime(minutes * 60) : "UNLIMITED");
+  return {
+    batchSystem: "slurm",
+    partition,
+    account: directives.get("account"),
+    memPerCall: memoryMib && `${memoryMib}MiB`,
+    walltime,
+    jobOptions: [...directives]
+      .filter(isPassedOn)
+      .map(([name, value]) => directiveText(name, value)),
+  };
+}
+
+/** The sizes decide only how many calls run at once, so a laptop can try a script that asks for a large node. */
+export function localOptions(directives: Directives): DetachOptions {
+  const { cpus, tasks, memoryMib = 0 } = callSize(directives);
+  const cpusPerCall = Math.min(cpus * tasks, availableParallelism());
+  const usesGpus = [...directives].some(
+    ([name, value]) => /^gpus/.test(name) || (name === "gres" && /gpu/.test(value)),
+  );
+  const byMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + mapLimits.workerBytes);
+  const fit = Math.floor(Math.min(availableParallelism() / cpusPerCall, byMemory));
+  const nWorkers = usesGpus ? 1 : Math.max(1, fit);
+  return { local: true, cpusPerCall, nWorkers, parallelism: nWorkers };
+}

@@ -1,0 +1,50 @@
+// Defines the command line of `acme sbatch`, on which sbatch's options and ours are mixed before the script.
+import { mapOptions } from "@acme/runtime/text";
+import { Command } from "commander";
+import { addFlags } from "../option-flags.js";
+
+export interface SbatchActions {
+  /** @param words - everything after `acme sbatch` */
+  sbatch(words: readonly string[]): Promise<void>;
+}
+
+const help = `
+All other options are sbatch's, with sbatch's meaning, and override the script's #SBATCH lines.
+Each index of --array is one call. The same command again computes only what is missing or has failed.
+
+Examples:
+  acme sbatch job.sh its arguments
+  acme sbatch --array=1-3,7 --local --wait job.sh
+  acme sbatch --max-mem 64GB --then 'sbatch merge.sh' job.sh
+
+Only the run folder is printed to stdout. Pass it to acme results, log, debug or cancel.`;
+
+/** Returns a command that has only our own options. */
+export function ownOptions(): Command {
+  const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
+  const { update, redo, acceptNewCode, needs, makes, ignore } = mapOptions;
+  const command = new Command("sbatch")
+    .description("run an unchanged SLURM array script as a map")
+    .usage("[options] <script> [arguments...]")
+    .option(
+      "--output-dir <folder>",
+      "run folder (default: in .acme-sbatch, named after script and arguments)",
+    )
+    .option("--wait", "wait for the run to end, and exit with 1 if a call has failed")
+    .option("--dry-run", "show the translation and what would be computed, without submitting")
+    .option("--job-per-call", "give each call its own job, for programs that use the job's id");
+  addFlags(command, [local, maxMem, maxWalltime, retries, onError, thenCommand]);
+  addFlags(command, [update, redo, acceptNewCode, needs, makes, ignore]);
+  return command.addHelpText("after", help).exitOverride();
+}
+
+export function addSbatchCommand(acme: Command, actions: SbatchActions): void {
+  const command = ownOptions().copyInheritedSettings(acme);
+  // Only sbatch's own table says which word is the script, and all later words belong to the script.
+  command.parseOptions = (words) => ({ operands: words, unknown: [] });
+  const parseOptions = acme.parseOptions.bind(acme);
+  acme.parseOptions = (words) =>
+    words[0] === "sbatch" ? { operands: words, unknown: [] } : parseOptions(words);
+  command.argument("[script...]", "the batch script and its arguments");
+  acme.addCommand(command.action((words: string[]) => actions.sbatch(words)));
+}

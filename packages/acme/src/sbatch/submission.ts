@@ -1,0 +1,196 @@
+// Reads a batch script and the options that were typed for it, and describes it for its calls.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { hostname } from "node:os";
+import { basename, join, resolve } from "node:path";
+import { type BatchScript, mapLimits, readBatchScript, variableHash } from "@acme/client";
+import { statNow } from "@acme/runtime/files";
+import { threadVariables } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import { MapUsageError } from "../errors.js";
+import { sbatchLimits } from "../limits.js";
+import {
+  type ArrayRange,
+  parseArray,
+  parseBatchSignal,
+  parseExports,
+  rangeVariables,
+} from "./directive-values.js";
+import { type Directives, readHeader, setDirective, takeVariables } from "./directives.js";
+import { callSize, refuseDirectives } from "./resources.js";
+import { inheritedVariables, jobIdVariables, refuseArrayCommands } from "./script-habits.js";
+
+export interface Submission {
+  /** The script as it was typed, and its arguments. */
+  readonly path: string;
+  readonly args: readonly string[];
+  readonly bytes: Buffer;
+  readonly text: string;
+  /** The text of the script and of the shell scripts that it uses, without comments. */
+  readonly code: string;
+  readonly directives: Directives;
+  /** The assignments of `--export`. `variables` has these and SLURM's own. */
+  readonly exports: Readonly<Record<string, string>>;
+  readonly variables: Readonly<Record<string, string>>;
+  readonly files: BatchScript["files"];
+  readonly jobName: string;
+  /** Undefined for a script that is not an array. */
+  readonly array: ArrayRange | undefined;
+  /** Whether a call may compute something else when the range changes. */
+  readonly dependsOnRange: boolean;
+}
+
+/** @throws MapUsageError */
+export function readSubmission(
+  path: string,
+  args: readonly string[],
+  typed: Directives,
+): Submission {
+  const bytes = readScript(path);
+  const text = bytes.toString();
+  const { directives } = readHeader(text, path);
+  takeVariables(process.env, directives);
+  for (const [name, value] of typed) setDirective(directives, name, value);
+  refuseDirectives(directives);
+  const folder = resolve(directives.get("chdir") ?? "");
+  if (!statNow(folder)?.isDirectory())
+    throw new MapUsageError(`--chdir: there is no folder ${folder}`);
+  const exports = parseExports(directives.get("export") ?? "");
+  const jobName = directives.get("job-name") ?? basename(path);
+  const variables = {
+    SLURM_SUBMIT_DIR: process.cwd(),
+    SLURM_SUBMIT_HOST: hostname(),
+    SLURM_JOB_NAME: jobName,
+    ...exports,
+  };
+  const numbered = Object.fromEntries(args.map((arg, at) => [at + 1, arg]));
+  const known = {
+    ...(definedOnly(process.env) as Record<string, string>),
+    ...variables,
+    ...numbered,
+  };
+  const { files, code } = readBatchScript({ path: resolve(path), folder }, known);
+  refuseArrayCommands(code);
+  const array = arrayOf(directives, code);
+  const dependsOnRange = /SLURM_ARRAY_TASK_(?:COUNT|MIN|MAX|STEP)/.test(code);
+  return {
+    path,
+    args,
+    bytes,
+    text,
+    code,
+    directives,
+    exports,
+    variables,
+    files,
+    jobName,
+    array,
+    dependsOnRange,
+  };
+}
+
+function readScript(path: string): Buffer {
+  const found = statNow(resolve(path));
+  if (!found?.isFile())
+    throw new MapUsageError(`${path}: there is no such file in ${process.cwd()}`);
+  if (found.size > sbatchLimits.scriptBytes) {
+    throw new MapUsageError(
+      `${path} is too large for a batch script: start it from one, or use acme map --command`,
+    );
+  }
+  const bytes = readFileSync(path);
+  if (!/^#![ \t]*\S/.test(bytes.toString())) {
+    throw new MapUsageError(
+      `${path} is not a batch script: its very first characters must be #!, as in #!/bin/bash`,
+    );
+  }
+  if (bytes.includes("\r\n")) {
+    throw new MapUsageError(
+      `${path} has DOS line breaks, which sbatch refuses too: convert it with dos2unix`,
+    );
+  }
+  return bytes;
+}
+
+function arrayOf(directives: Directives, code: string): ArrayRange | undefined {
+  const text = directives.get("array");
+  if (text !== undefined) return parseArray(text);
+  if (!code.includes("SLURM_ARRAY_TASK_ID") || /SLURM_ARRAY_TASK_ID:?[-=]/.test(code))
+    return undefined;
+  throw new MapUsageError(
+    "the script reads SLURM_ARRAY_TASK_ID, but has no range: give --array=1-10 before its name",
+  );
+}
+
+/**
+ * Returns the default run folder. It is hidden, because a new entry in the submit folder would shift the
+ * indices of a script that lists that folder.
+ */
+export function defaultFolder({ path, args, exports, directives }: Submission): string {
+  const words = [basename(path), ...args];
+  const readable = words
+    .join("_")
+    .replaceAll(/[^\w.=-]+/g, "-")
+    .slice(0, sbatchLimits.nameChars);
+  const where = [resolve(path), resolve(directives.get("chdir") ?? "")].map((one) =>
+    one.replace(process.cwd(), "."),
+  );
+  const isPlain =
+    args.length + Object.keys(exports).length === 0 && where.join() === `./${readable},.`;
+  const digest = hash("sha256", JSON.stringify([where, args, exports])).slice(0, 6);
+  return join(".acme-sbatch", isPlain ? readable : `${readable}-${digest}`);
+}
+
+interface Choices {
+  readonly arrayId: number;
+  readonly isJobPerCall: boolean;
+  /** Whether a call that reaches the end of its job is repeated in a longer one. */
+  readonly mayGetMoreTime: boolean;
+}
+
+export function describeScript(submission: Submission, choices: Choices): BatchScript {
+  const { code, directives, array, exports, files } = submission;
+  const { arrayId, isJobPerCall, mayGetMoreTime } = choices;
+  const { cpusPerNode, hasMemoryPerCpu, minutes = Number.POSITIVE_INFINITY } = callSize(directives);
+  const names = inheritedVariables(code).filter((name) => !(name in exports));
+  const inherited = Object.fromEntries(names.map((name) => [name, variableHash(name)]));
+  const bytes = submission.bytes.toString("latin1");
+  const input = directives.get("input");
+  const identity = [
+    ...[readHeader(bytes, submission.path).body, exports, inherited, input],
+    submission.dependsOnRange && array && rangeVariables(array),
+    code.includes("SLURM_JOB_NAME") && submission.jobName,
+  ];
+  const isTimed = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
+  const inputs = input === undefined ? [] : [resolve(directives.get("chdir") ?? "", input)];
+  return {
+    identity: hash("sha256", JSON.stringify(identity)),
+    ...{ bytes, arrayId, cpusPerNode, hasMemoryPerCpu, isJobPerCall, inherited, input },
+    files: { ...files, named: [...files.named, ...inputs] },
+    output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
+    error: directives.get("error"),
+    appends: /^a/i.test(directives.get("open-mode") ?? ""),
+    variables: variablesOf(submission, arrayId),
+    jobIdVariables: jobIdVariables.filter((name) => code.includes(name)),
+    timeLimitMs: isTimed ? minutes * 60_000 : undefined,
+    warning: parseBatchSignal(directives.get("signal") ?? ""),
+    mayRequeue: !directives.has("no-requeue"),
+  };
+}
+
+function variablesOf({ variables, array, directives }: Submission, arrayId: number) {
+  const { cpus, tasks } = callSize(directives);
+  return {
+    always: {
+      ...variables,
+      ...(array && { SLURM_ARRAY_JOB_ID: `${arrayId}`, ...rangeVariables(array) }),
+    },
+    // Workers limit the threads of numerical libraries, but sbatch does not.
+    inJob: Object.fromEntries(threadVariables.map((name) => [name, process.env[name]])),
+    locally: {
+      SLURM_CPUS_PER_TASK: `${cpus}`,
+      SLURM_NTASKS: `${tasks}`,
+      SLURM_CPUS_ON_NODE: `${cpus * tasks}`,
+    },
+  };
+}

@@ -1,0 +1,103 @@
+// Turns the line of `--command` with `--shell` into a script for bash. Each placeholder becomes a quoted
+// reference to a variable or argument, so the shell never parses an input.
+import { MapUsageError } from "./errors.js";
+
+const place = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
+/** A placeholder with the plain text around it, so that the file `data/{0}.nii` is still watched. */
+const valuePattern = String.raw`(?:[\w./-]*${place})+[\w./-]*`;
+const tokens = new RegExp(
+  String.raw`(?<literal>\$?\{\{[^{}]*\}\})|\$\{[#!]?\w*:?[-=+?#%/]*|\$[\w(']\w*|~\w*/|(?<value>${valuePattern})|[^]`,
+  "guy",
+);
+
+const reference = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
+/** Constructs in which bash evaluates a value as code. Each pattern matches the part that is evaluated. */
+const evaluating: readonly (readonly [name: string, pattern: RegExp])[] = [
+  [
+    "arithmetic",
+    /\(\((?:[^()]|\([^()]*\))*\)\)|\(\(.*\)\)|\$\[[^\]]*\]|\b(?:let|(?:declare|local|typeset) +-\w*[ina])\b[^;&|\n]*/gs,
+  ],
+  [
+    "arithmetic",
+    /\[\[(?:(?!\]\]).)*\s-(?:eq|ne|[lg][te]|v)\s.*?\]\]|\$\{[#!]?\w+(?:\[[^\]]*\]|:[^-=+?][^}]*\})|\b\w+\[[^\]]*\]\+?=/gs,
+  ],
+  [
+    "eval",
+    /(?:(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))\s*(?:eval|trap))\s(?:"[^"]*"|'[^']*'|[^;&|\n])*/g,
+  ],
+  [
+    "the script of another shell",
+    /\b(?:ba|da|k|z)?sh\s+(?:-\w+\s+)*-\w*c\s+(?:"[^"]*"|'[^']*'|\S)+/g,
+  ],
+];
+
+/**
+ * Returns the words and variables of the command, as templates.
+ *
+ * @throws MapUsageError for a placeholder in a place where bash would evaluate its value
+ */
+export function shellCommand(line: string) {
+  const env: Record<string, string> = {};
+  const spread = new Set<string>();
+  /** The quotes and parentheses that are open. */
+  const open: string[] = [];
+  let script = "";
+  for (let at = 0; at < line.length; ) {
+    const quote = open.at(-1);
+    tokens.lastIndex = at;
+    const { 0: found, groups: { literal, value } = {} } = tokens.exec(line) as RegExpExecArray;
+    const token = found === "\\" && quote !== "'" ? line.slice(at, at + 2) : found;
+    at += token.length;
+    if (value === undefined) {
+      script += literal?.replace("{{", "{").slice(0, -1) ?? token;
+      trackQuotes(open, token);
+      continue;
+    }
+    if (/(?<!<)<<(?!<).*\n/.test(script))
+      refuse("a here-document", "pass it with --stdin or printf");
+    const name = value.includes("...}") ? "@" : `ACME_VALUE_${Object.keys(env).length + 1}`;
+    if (name === "@") spread.add(value);
+    else env[name] = value;
+    script += quoted(`\${${name}}`, quote);
+  }
+  if (spread.size > 1) throw new MapUsageError("with --shell, only one placeholder can end in ...");
+  refuseEvaluation(script);
+  return { words: ["bash", "-c", script.replaceAll(/[{}]/g, "$&$&"), "bash", ...spread], env };
+}
+
+function trackQuotes(open: string[], token: string): void {
+  const inner = open.at(-1);
+  if (inner?.endsWith("'")) {
+    if (/^\$?'/.test(token)) open.pop();
+  } else if (token === inner) open.pop();
+  else if (token.startsWith("$(")) open.push(")");
+  else if (token === "`") open.push(token);
+  else if (inner === '"') return;
+  else if (token === "(") open.push(")");
+  else if (/^(?:"|\$?')/.test(token)) open.push(token.slice(0, 2));
+}
+
+function quoted(variable: string, quote: string | undefined): string {
+  if (quote === '"') return variable;
+  return quote?.endsWith("'") ? `'"${variable}"${quote}` : `"${variable}"`;
+}
+
+/** Also follows values through assignments, as in `n={0}; echo $((n + 1))`. */
+function refuseEvaluation(script: string): void {
+  const carriers = [reference];
+  const hasValue = (text: string) => new RegExp(carriers.join("|")).test(text);
+  const assignments = /\b(\w+)=(?!\$\(|"\$\()((?:"[^"]*"|[^\s;&|])*)|\bfor\s+(\w+)\s+in([^;\n]*)/g;
+  for (const [, name, value, loopName, list] of script.matchAll(assignments)) {
+    if (hasValue(value ?? list ?? "")) carriers.push(`\\b${name ?? loopName}\\b`);
+  }
+  for (const [name, pattern] of evaluating) {
+    if (script.match(pattern)?.some(hasValue))
+      refuse(name, "pass it as an argument, as in expr {0} + 1");
+  }
+}
+
+function refuse(where: string, advice: string): never {
+  throw new MapUsageError(
+    `--shell refuses a placeholder inside ${where}, where an input could become code: ${advice}`,
+  );
+}

@@ -1,0 +1,109 @@
+// A script that was written for `sbatch`, as part of a command, and what it sees in one call: its
+// interpreter, its environment variables and the names of its logs.
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { hostname, tmpdir, userInfo } from "node:os";
+import { join } from "node:path";
+import { orElse, scriptJobVariable } from "@acme/runtime/values";
+import type { ProgramStart } from "./start-program.js";
+import type { Template } from "./template.js";
+
+type Environment = ProgramStart["env"];
+
+/** @internal The files that the text of a batch script refers to, as absolute paths. */
+export interface ScriptFiles {
+  /** The scripts that it sources, runs or imports. */
+  readonly scripts: readonly string[];
+  /** Other files and folders. */
+  readonly named: readonly string[];
+  /** Each glob is relative to the folder in front of its first wildcard. */
+  readonly globs: readonly { readonly folder: string; readonly pattern: string }[];
+  /** Paths that contain the array index. */
+  readonly indexed: readonly Template[];
+}
+
+/** @internal What the batch system needs to know about the jobs of a batch script, besides its directives. */
+export interface ScriptJobShape {
+  /** The CPUs that a call is expected to have on one node. Its memory is given for that many. */
+  readonly cpusPerNode: number;
+  /** Whether memory is requested per CPU, because SLURM decides how the tasks are spread over nodes. */
+  readonly hasMemoryPerCpu: boolean;
+  readonly isJobPerCall: boolean;
+}
+
+/** @internal Only `identity` is part of the code's hash. A change of another field outdates no result. */
+export interface BatchScript extends ScriptJobShape {
+  /** A hash of everything that may change the results. */
+  readonly identity: string;
+  /** The script's bytes as Latin-1, which preserves any encoding. */
+  readonly bytes: string;
+  readonly files: ScriptFiles;
+  /** Stands for SLURM's array job id. It is the same in all sessions of the run. */
+  readonly arrayId: number;
+  /** The file name patterns of `--output`, `--error` and `--input`. */
+  readonly output: string;
+  readonly error: string | undefined;
+  readonly input: string | undefined;
+  readonly appends: boolean;
+  /** Variables for every call, and those that are added in a job or outside of one. Undefined unsets. */
+  readonly variables: Readonly<Record<"always" | "inJob" | "locally", Environment>>;
+  /** The variables with the job's id that the script reads. Outside of a job, each call gets its own value. */
+  readonly jobIdVariables: readonly string[];
+  /** Hashes of the values that the script takes from the submitting shell, by variable name. */
+  readonly inherited: Readonly<Record<string, string>>;
+  /** The `--time` of a call. Undefined if only SLURM limits it. */
+  readonly timeLimitMs: number | undefined;
+  /** `--signal=B:…`. SLURM would send it to the worker, so the worker sends it to the script instead. */
+  readonly warning: { readonly signal: string | number; readonly leadMs: number } | undefined;
+  readonly mayRequeue: boolean;
+}
+
+/**
+ * Writes a copy of the script into a new temporary folder, and returns how to run it. The interpreter is
+ * started explicitly, since the folder may be mounted with `noexec`.
+ */
+export function scriptWords(script: BatchScript, args: readonly string[], own: Environment) {
+  const copyFolder = mkdtempSync(join(tmpdir(), "acme-script-"));
+  const copy = join(copyFolder, "slurm_script");
+  const bytes = Buffer.from(script.bytes, "latin1");
+  writeFileSync(copy, bytes, { mode: 0o700 });
+  // Linux passes the rest of the `#!` line as one argument.
+  const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
+  const env = environmentOf(script, own);
+  return { program, args: [...(option ? [option] : []), copy, ...args], env, copyFolder };
+}
+
+function environmentOf(script: BatchScript, own: Environment): Environment {
+  const { [scriptJobVariable]: job, ...inherited } = process.env;
+  const { always, inJob, locally } = script.variables;
+  if (job) return { ...inherited, ...inJob, ...always, ...own };
+  const ids = script.jobIdVariables.map((name) => [name, localJobId(script, own)]);
+  return { ...inherited, ...locally, ...Object.fromEntries(ids), ...always, ...own };
+}
+
+const localJobId = ({ arrayId }: BatchScript, env: Environment): string =>
+  `${arrayId + Number(env.SLURM_ARRAY_TASK_ID ?? 0)}`;
+
+/** Expands a file name pattern as SLURM does for a batch step. */
+export function expandLogName(pattern: string, script: BatchScript, env: Environment): string {
+  if (pattern.includes("\\")) return pattern.replaceAll("\\", "");
+  const job = (process.env[scriptJobVariable] && env.SLURM_JOB_ID) || localJobId(script, env);
+  // SLURM's "no value" shows in the names of a job that is not an array.
+  const index = env.SLURM_ARRAY_TASK_ID ?? "4294967294";
+  const numbers: Environment = {
+    ...{ A: env.SLURM_ARRAY_JOB_ID ?? job, a: index, b: index.slice(-1), j: job, J: job },
+    ...{ n: "0", t: "0", r: env.SLURM_RESTART_COUNT ?? "0" },
+  };
+  const texts: Environment = {
+    "%": "%",
+    N: env.SLURMD_NODENAME ?? hostname().split(".")[0],
+    S: env.SLURM_JOB_SLUID ?? job,
+    s: "batch",
+    u: orElse(() => userInfo().username, env.USER),
+    x: env.SLURM_JOB_NAME,
+  };
+  return pattern.replaceAll(
+    /%(\d*)(.)/g,
+    (all, width: string, letter: string) =>
+      numbers[letter]?.padStart(Math.min(Number(width), 10), "0") ?? texts[letter] ?? all,
+  );
+}

@@ -1,0 +1,27 @@
+// Detects that a process of this SLURM job was killed for memory, although the script around it carried on.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { orElse } from "@acme/runtime/values";
+
+/**
+ * Returns how many processes of the job the kernel has killed for memory, or 0 if the job has no cgroup of its
+ * own. Version 2 counts all steps on this node. Version 1 counts only the batch step, and `srun` reports the others.
+ *
+ * @param root - the root of the file system
+ */
+export function countMemoryKills(root = "/"): number {
+  const read = (...parts: string[]) => orElse(() => readFileSync(join(root, ...parts), "utf8"), "");
+  const groups = read("proc/self/cgroup");
+  const version1 = /^\d+:memory:(.*\/step_.*)$/m.exec(groups)?.[1];
+  const version2 = /^0::(.*)\/step_/m.exec(groups)?.[1];
+  let events = "";
+  if (version1) events = read("sys/fs/cgroup/memory", version1, "memory.oom_control");
+  else if (version2) events = read("sys/fs/cgroup", version2, "memory.events");
+  return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
+}
+
+/** Whether a log has SLURM's message that a step of this job ran out of memory. Other jobs may share the log. */
+export function reportsMemoryKill(log: string, jobId: string): boolean {
+  const step = `(?:StepId=|[Ss]tep )${jobId}\\.\\w+`;
+  return new RegExp(`oom.kill event\\S* in ${step}|${step} exceeded memory limit`).test(log);
+}

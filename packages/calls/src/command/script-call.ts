@@ -1,0 +1,148 @@
+// Starts one call of a batch script, and gives it the guarantees of a job of its own:
+//
+// - A call starts in a used job only if its whole time limit remains. Otherwise the worker retires, and the
+//   call moves to another job without using an attempt.
+// - If the script depends on its job's identity, the worker retires as soon as its first call starts.
+// - A process that was killed for memory fails the call, whatever the script's exit code.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { closeSync, mkdirSync, openSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { Timer } from "@acme/runtime";
+import { cleanUpSync, systemCodeOf } from "@acme/runtime/files";
+import { runningTask } from "@acme/runtime/task";
+import { parseScriptJob, scriptJobVariable } from "@acme/runtime/values";
+import { begunCallsVariable } from "../begun-calls.js";
+import { batchScriptLimits } from "../limits.js";
+import type { TaskContext } from "../task-context.js";
+import { type BatchScript, expandLogName, scriptWords } from "./batch-script.js";
+import { CommandStartError } from "./command-errors.js";
+import { countMemoryKills, reportsMemoryKill } from "./memory-kills.js";
+import type { ProgramCall } from "./program-result.js";
+import { ScriptLog } from "./script-logs.js";
+import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
+
+let isJobUsed = false;
+
+export class ScriptCall {
+  readonly words: ReturnType<typeof scriptWords>;
+  readonly #script: BatchScript;
+  /** Undefined outside of a job. */
+  readonly #job = parseScriptJob(process.env[scriptJobVariable]);
+  readonly #logs: ScriptLog[] = [];
+  #input: number | undefined;
+  #copyTimer: NodeJS.Timeout | undefined;
+  #warningTimer: Timer | undefined;
+
+  /** @throws CommandStartError if the call must not be repeated; the error that reschedules the task */
+  constructor(script: BatchScript, call: ProgramCall, context: TaskContext) {
+    this.#script = script;
+    if (this.#job !== undefined) {
+      const isLast = this.#retireIfSpent();
+      if (isLast && isJobUsed) runningTask()?.reschedule?.();
+      isJobUsed = true;
+      if (!script.mayRequeue) refuseSecondStart(call, context);
+    }
+    this.words = scriptWords(script, call.args, call.env);
+  }
+
+  /** The limit that the worker enforces. Null if there is none, or if the end of the job is the limit. */
+  get timeLimitMs(): number | null {
+    const { timeLimitMs = null } = this.#script;
+    if (timeLimitMs === null || this.#job === undefined) return timeLimitMs;
+    const { callLimitMs, jobLimitMs } = this.#job;
+    return jobLimitMs > callLimitMs ? callLimitMs + batchScriptLimits.overTimeMs : null;
+  }
+
+  /** Retires the worker unless its job can take another call, and returns whether it did. */
+  #retireIfSpent(): boolean {
+    if (this.#job === undefined) return false;
+    const { startMs, callLimitMs, jobLimitMs } = this.#job;
+    const remainingMs = startMs + jobLimitMs - Date.now();
+    const isSpent =
+      this.#script.isJobPerCall || remainingMs < callLimitMs + batchScriptLimits.jobEndMs;
+    if (isSpent) runningTask()?.retireWorker?.();
+    return isSpent;
+  }
+
+  readonly start = async (start: ProgramStart): Promise<RunningProgram> => {
+    const { program, args, folder, env, onError } = start;
+    const stdio = this.#openFiles(start);
+    const killsBefore = countMemoryKills();
+    const child = spawn(program, args, { cwd: folder, env, detached: true, stdio });
+    if (child.pid === undefined) {
+      const [{ code }] = await once(child, "error");
+      throw new Error(`${program}, which its first line names, cannot be started (${code})`);
+    }
+    let wasStepKilled = false;
+    const copy = (chunk: Uint8Array) => {
+      if (reportsMemoryKill(`${chunk}`, env.SLURM_JOB_ID ?? "")) wasStepKilled = true;
+      onError(chunk);
+    };
+    const copyLogs = () => {
+      for (const log of this.#logs) log.copyTo(copy);
+    };
+    this.#copyTimer = setInterval(copyLogs, batchScriptLimits.copyMs);
+    this.#scheduleWarning((signal) => child.kill(signal as NodeJS.Signals));
+    const ended = once(child, "exit").then(([exitCode, signal]): ProgramEnd => {
+      copyLogs();
+      const isOutOfMemory = this.#job && (wasStepKilled || countMemoryKills() > killsBefore);
+      if (!isOutOfMemory) return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
+      onError(Buffer.from("acme: a process of this script was killed for using too much memory\n"));
+      return { exitCode: undefined, signal: "SIGKILL" };
+    });
+    return { pid: child.pid, ended, closed: ended, lacksUsage: true, letGo() {} };
+  };
+
+  #openFiles({ folder, env }: ProgramStart) {
+    const { output, error = output, input, appends } = this.#script;
+    const pathOf = (pattern: string) => resolve(folder, expandLogName(pattern, this.#script, env));
+    try {
+      for (const path of new Set([output, error].map(pathOf)))
+        this.#logs.push(new ScriptLog(path, appends));
+      if (input !== undefined) this.#input = openSync(pathOf(input), "r");
+    } catch (cause) {
+      throw new Error(`check its --output, --error and --input: ${(cause as Error).message}`, {
+        cause,
+      });
+    }
+    return [
+      this.#input ?? ("ignore" as const),
+      this.#logs[0]?.descriptor,
+      this.#logs.at(-1)?.descriptor,
+    ];
+  }
+
+  #scheduleWarning(send: (signal: string | number) => void): void {
+    const { warning } = this.#script;
+    if (!warning || !this.#job || !Number.isFinite(this.#job.jobLimitMs)) return;
+    const waitMs = this.#job.startMs + this.#job.jobLimitMs - warning.leadMs - Date.now();
+    this.#warningTimer = new Timer(
+      () => send(warning.signal),
+      Math.max(waitMs, batchScriptLimits.trapMs),
+    );
+  }
+
+  close(): void {
+    clearInterval(this.#copyTimer);
+    this.#warningTimer?.clear();
+    for (const log of this.#logs) log.close();
+    if (this.#input !== undefined) closeSync(this.#input);
+    cleanUpSync(this.words.copyFolder);
+    this.#retireIfSpent();
+  }
+}
+
+/** Implements `--no-requeue` with a marker for each attempt, in the private folder of the detached run. */
+function refuseSecondStart(call: ProgramCall, { taskId, attempt }: TaskContext): void {
+  const notes = process.env[begunCallsVariable];
+  if (notes === undefined) return;
+  try {
+    mkdirSync(join(dirname(notes), `call-${taskId}-${attempt}`));
+  } catch (error) {
+    if (systemCodeOf(error) !== "EEXIST") return;
+    const why =
+      "it was interrupted before, and has --no-requeue: check its files, then submit it again";
+    throw new CommandStartError(call, why, process.env.PATH ?? "");
+  }
+}

@@ -1,0 +1,26 @@
+// Wraps a batch script as a command, whose one input is an object with the array index.
+import type { BatchScript, CommandSpec } from "@acme/calls";
+import {
+  type CommandFunction,
+  type CommandOptions,
+  command,
+  commandOf,
+  commandSpec,
+} from "./command.js";
+
+/** @internal Used by `acme sbatch`. The name and the arguments are literal; they have no placeholders. */
+export function batchCommand(
+  script: BatchScript,
+  [name = "", ...args]: readonly string[],
+  options: Pick<CommandOptions, "cwd" | "needs" | "makes">,
+): CommandFunction<unknown> {
+  const literal = (word: string) => word.replaceAll(/[{}]/g, "$&$&");
+  const isArray = script.variables.always.SLURM_ARRAY_JOB_ID !== undefined;
+  const plain = command(literal(name), args.map(literal), {
+    ...options,
+    cwd: options.cwd && literal(options.cwd),
+    env: isArray ? { SLURM_ARRAY_TASK_ID: "{index}" } : {},
+    output: "none",
+  });
+  return commandOf({ ...(commandSpec(plain) as CommandSpec), script }, name);
+}

@@ -1,0 +1,156 @@
+// Finds the files that a batch script refers to, by reading its text and that of the scripts it sources. An
+// array index usually points into a list file or a glob, so these decide what each index means.
+import { homedir } from "node:os";
+import { basename, dirname, resolve } from "node:path";
+import { readTemplate, type ScriptFiles } from "@acme/calls";
+import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
+import { withoutComments } from "./script-languages.js";
+import { computed, isFile, isFolder, isInstalled, type Mention } from "./script-places.js";
+import { shellMentions } from "./shell-scripts.js";
+
+/** Stands for the array index in a word. */
+const indexMark = "\u0002";
+const wildcard = /[*?]|\[.+\]/;
+/** The arguments of these commands are not inputs. */
+const withoutInputs =
+  /^(?:mkdir|rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
+
+/**
+ * @internal
+ * @param script - its path, and the folder in which it runs
+ * @param variables - its environment, and its arguments under their numbers
+ * @returns also the texts of the script and of the shell scripts that it sources or runs, without comments
+ */
+export function readBatchScript(
+  { path, folder }: { readonly path: string; readonly folder: string },
+  variables: Readonly<Record<string, string>>,
+): { readonly files: ScriptFiles; readonly code: string } {
+  const language = languageOf(path) ?? "shell";
+  const text = withoutComments(textOf(path), language);
+  const words = new ScriptWords(folder, variables);
+  if (language === "shell") words.readShell(text);
+  else
+    for (const [, , literal = ""] of text.matchAll(/(["'])([^"'\n]+)\1/g))
+      words.inputs.add(literal);
+  const outputs = new Set([path, ...words.pathsOf(words.outputs)]);
+  const inputs = words.pathsOf(words.inputs).filter((one) => !outputs.has(one));
+  const existing = inputs.filter((one) => isFile(one) || isFolder(one));
+  const run = words.pathsOf(words.scripts).filter((one) => isFile(one) && isScriptOrProgram(one));
+  const follower = new ScriptFollower(folder, [folder, ...run.map(dirname)]).follow([path, ...run]);
+  const scripts = [...follower.found].filter(
+    (one) => !outputs.has(one) && !follower.written.has(one),
+  );
+  const patterns = inputs.filter((one) => !existing.includes(one));
+  const files = {
+    scripts,
+    named: existing.filter((one) => !scripts.includes(one)),
+    globs: patterns.filter((one) => !one.includes(indexMark)).flatMap(splitGlob),
+    indexed: patterns.filter(isIndexed).map(templateOf),
+  };
+  const others = new Set([
+    ...words.sourced,
+    ...scripts.filter((one) => languageOf(one) === "shell"),
+  ]);
+  const code = [text, ...[...others].map((one) => withoutComments(textOf(one), "shell"))].join(
+    "\n",
+  );
+  return { files, code };
+}
+
+/** Collects the words of a shell script that may be paths, with the known variables expanded. */
+class ScriptWords {
+  readonly inputs = new Set<string>();
+  readonly outputs = new Set<string>();
+  readonly scripts = new Set<string>();
+  readonly sourced = new Set<string>();
+  /** The working directory, and every folder that the script changes to. */
+  readonly #folders: Set<string>;
+  readonly #cwd: string;
+  readonly #variables: Map<string, string>;
+
+  constructor(folder: string, variables: Readonly<Record<string, string>>) {
+    this.#cwd = folder;
+    this.#folders = new Set([folder]);
+    this.#variables = new Map(
+      Object.entries({ ...variables, PWD: folder, SLURM_ARRAY_TASK_ID: indexMark }),
+    );
+  }
+
+  readShell(text: string): void {
+    const plain = text
+      // A star is not a glob in arithmetic, in the patterns of `case`, or in a comparison.
+      .replaceAll(/\$?\(\((?:[^()]|\([^()]*\))*\)\)/g, "$$__")
+      .replaceAll(/(;;|\bcase\s+\S+\s+in)\s+[^()\n]+\)/g, "$1;")
+      .replaceAll(/\s(?:==?|!=|=~)\s+\S+(?=\s+\]\])/g, "")
+      .replaceAll(/\$\{(\w+):?([-=?])([^{}]*)\}/g, (_, name, operator, fallback) =>
+        this.#variables.get(name) || operator === "?" ? `\${${name}}` : fallback,
+      );
+    const onCommand = (words: readonly string[]) => this.#readCommand(words);
+    for (const mention of shellMentions(plain, { variables: this.#variables, onCommand }))
+      this.#note(mention);
+  }
+
+  #note(mention: Mention): void {
+    if (mention.does === "writes") this.outputs.add(mention.name);
+    if (mention.does === "loads") this.scripts.add(mention.name);
+  }
+
+  #readCommand(words: readonly string[]): void {
+    const [program = "", ...args] = words;
+    const name = basename(program);
+    if (name === "cd" || name === "pushd") {
+      for (const folder of this.pathsOf(args).filter(isFolder)) this.#folders.add(folder);
+    } else if (name === "source" || name === ".") {
+      for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
+    } else if (name === "find") {
+      const pattern =
+        args[args.findIndex((word) => /^-i?name$/.test(word)) + 1 || args.length] ?? "*";
+      const isFlat = args[args.indexOf("-maxdepth") + 1] === "1";
+      this.inputs.add(`${args[0]}/${isFlat ? "" : "**/"}${pattern}`);
+    } else if (name === "echo" || name === "printf") {
+      for (const word of args) if (/^(?=\S*\w)\S*\*\S*$/.test(word)) this.inputs.add(word);
+    } else if (!withoutInputs.test(name)) {
+      for (const word of words) this.inputs.add(word).add(word.slice(word.indexOf("=") + 1));
+    }
+  }
+
+  #source(path: string): void {
+    if (this.sourced.has(path)) return;
+    this.sourced.add(path);
+    this.readShell(withoutComments(textOf(path), "shell"));
+  }
+
+  /** Returns every path that the words may stand for, except those of the system and of installed packages. */
+  pathsOf(words: Iterable<string>): string[] {
+    const paths = [...words]
+      .filter((word) => word !== "" && !word.includes(computed) && !word.includes("://"))
+      .map((word) => word.replace(/^~(?=\/|$)/, homedir()))
+      .flatMap((word) =>
+        [...this.#folders].map((folder) => resolve(folder, word) + folderMark(word)),
+      );
+    return [...new Set(paths)].filter((path) => !isInstalled(path, this.#cwd));
+  }
+}
+
+/** A glob that ends in a slash matches only folders. */
+const folderMark = (word: string): string => (wildcard.test(word) && word.endsWith("/") ? "/" : "");
+
+function splitGlob(path: string): ScriptFiles["globs"] {
+  const parts = path.split("/");
+  const first = parts.findIndex(
+    (part, at) => /[*?[{]/.test(part) && !isFolder(parts.slice(0, at + 1).join("/")),
+  );
+  const folder = parts.slice(0, first).join("/");
+  const pattern = parts.slice(first).join("/");
+  // Regular expressions and programs for `awk` have stars too.
+  const isGlob = first > 1 && wildcard.test(pattern) && !/[\s\\()|^]|^\.\*/.test(pattern);
+  return isGlob && isFolder(folder) ? [{ folder, pattern }] : [];
+}
+
+function isIndexed(path: string): boolean {
+  const at = path.indexOf(indexMark);
+  return at >= 0 && !wildcard.test(path) && isFolder(dirname(path.slice(0, at + 1)));
+}
+
+const templateOf = (path: string) =>
+  readTemplate(path.replaceAll(/[{}]/g, "$&$&").replaceAll(indexMark, "{index}"));
