@@ -1,30 +1,25 @@
-// A function of a package arrives where the sender's folders are not: in a container, or on a machine
-// that got the packages as an archive.
-import { parse } from "acorn";
-import { expect, test } from "vitest";
-import { decodeValue, encodeValue } from "../index.js";
+// A function of ours that an earlier release has stored is found after it has moved to another package.
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { ourModuleDefining } from "./installed-here.js";
+import { withoutOurVersion } from "./versions.js";
 
-/** The same bytes from a machine on which all packages lie elsewhere. */
-function fromElsewhere(frames: readonly Uint8Array[]) {
-  const [root = ""] = import.meta
-    .resolve("acorn")
-    .slice(7)
-    .split(/(?=node_modules\/)/);
-  const text = Buffer.from(frames[0] ?? []).toString("latin1");
-  expect(text).toContain(root);
-  const elsewhere = `/${"x".repeat(root.length - 2)}/`;
-  return [Buffer.from(text.replaceAll(root, elsewhere), "latin1"), ...frames.slice(1)];
-}
-
-test("a package's function is found where the package is installed", async () => {
-  const { frames } = await encodeValue({ parse });
-  const value = (await decodeValue(fromElsewhere(frames))) as { parse: unknown };
-  expect(value.parse).toBe(parse);
-});
-
-test("packages that a function imports are found beside this one", async () => {
-  const outer = "2 + 3";
-  const { frames } = await encodeValue(() => parse(outer, { ecmaVersion: 2022 }).body[0]?.type);
-  const value = (await decodeValue(fromElsewhere(frames))) as () => unknown;
-  expect(await value()).toBe("ExpressionStatement");
+it("follows runCommand from the client into calls, without a change of the code's identity", () => {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), "installed-")));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const ours = join(root, "node_modules/@acme");
+  for (const name of ["client", "calls"])
+    mkdirSync(join(ours, name, "dist/bundle"), { recursive: true });
+  writeFileSync(join(ours, "client/package.json"), '{"dependencies":{"@acme/calls":"*"}}');
+  writeFileSync(join(ours, "calls/package.json"), "{}");
+  writeFileSync(
+    join(ours, "calls/dist/bundle/part-B.js"),
+    "function runCommand() {}\nexport {\n  runCommand\n};\n",
+  );
+  expect(ourModuleDefining(`file://${ours}/client/dist/bundle/part-A.js`, "runCommand")).toBe(
+    `file://${ours}/calls/dist/bundle/part-B.js`,
+  );
+  expect(withoutOurVersion("@acme/calls@0.4.0")).toBe("@acme/client@0.1.0");
 });

@@ -173,8 +173,12 @@ function versionIn(folder: string): string | undefined {
   return versions.get(folder);
 }
 
-/** Pins acme's packages to the version in the earliest run folders, so that upgrading acme is not a code change. */
-export const withoutOurVersion = (id: string) => id.replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
+/**
+ * Pins acme's packages to their names and version in the earliest run folders, so that upgrading acme is not a
+ * code change. There, `calls` and `tables` are part of the client.
+ */
+export const withoutOurVersion = (id: string) =>
+  id.replace(/^@acme\/(?:calls|tables)@/, "@acme/client@").replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
 
 function readVersion(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
