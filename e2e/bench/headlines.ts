@@ -9,6 +9,7 @@ import { type Bar, ratioChart } from "./chart.js";
 import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
 import { sectionOf } from "./own-suite.js";
+import { sbatchSuite } from "./sbatch-section.js";
 import { everydayHeadlines, everydaySuite, storageSuite } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
@@ -65,7 +66,7 @@ export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
 ];
 
-const ownSuites = [everydaySuite, storageSuite, notebookSuite];
+const ownSuites = [everydaySuite, storageSuite, notebookSuite, sbatchSuite];
 
 const recordedSuites = [
   { record: "bench", workloads: headlineWorkloads } as const,

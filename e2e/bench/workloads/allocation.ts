@@ -17,8 +17,14 @@ const detached = {
   others: ["attached", "sbatch"],
 } as const;
 
+const script = {
+  kind: "script",
+  ways: "one array script, submitted with acme sbatch and with sbatch",
+  others: ["sbatch"],
+} as const;
+
 const allocation = (
-  { kind, ways, others }: typeof attached | typeof detached,
+  { kind, ways, others }: typeof attached | typeof detached | typeof script,
   name: string,
   calls: string,
   durations: readonly number[],
@@ -31,7 +37,7 @@ const allocation = (
   async run(repetition) {
     const seconds = repetition.quick ? durations.slice(-4) : durations;
     using farm = startFarm();
-    const given = { workers, seconds, host: farm.hostAddress, detaches: kind === "detached" };
+    const given = { workers, seconds, host: farm.hostAddress, kind };
     const command = repetition.commandFor("allocation", given);
     const { elapsed = 0 } = await repetition.figuresOf({
       ...command,
@@ -48,6 +54,13 @@ const allocation = (
 });
 
 const tail = Array.from({ length: 30 }, (_, k) => (k % 15 === 7 ? 60 : k % 6 === 2 ? 20 : 5));
+
+export const arrayScript = allocation(
+  script,
+  "short",
+  "200 calls of 2 s",
+  new Array<number>(200).fill(2),
+);
 
 export const allocations = [attached, detached].flatMap((how) => [
   allocation(how, "short", "200 calls of 2 s", new Array<number>(200).fill(2)),

@@ -1,7 +1,7 @@
 // All workloads by suite, in the order in which they run.
 import { headlineWorkloads } from "../headlines.js";
 import type { Workload } from "../workload.js";
-import { allocations } from "./allocation.js";
+import { allocations, arrayScript } from "./allocation.js";
 import { data } from "./data.js";
 import { graphs } from "./graphs.js";
 import { latency } from "./latency.js";
@@ -39,6 +39,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   pages,
   queue,
   allocation: allocations,
+  sbatch: [arrayScript],
   launchers,
 };
 

@@ -12,6 +12,8 @@ describe("partitions", () => {
     expect(all.map(({ name }) => name)).toEqual(["8GBXS", "16GBS", "preempt", "urgent"]);
     expect(all[0]).toEqual({
       name: "8GBXS",
+      defaultTimeMs: 1_800_000,
+      maxTimeMs: Number.POSITIVE_INFINITY,
       isDefault: true,
       isUp: true,
       isExclusive: false,

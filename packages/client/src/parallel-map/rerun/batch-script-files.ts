@@ -78,6 +78,8 @@ class ScriptWords {
 
   readShell(text: string): void {
     const plain = text
+      // Parentheses in a program for `awk` would hide the end of the command substitution around it.
+      .replaceAll(/\b(g?awk|sed|grep)\b([^'\n]*)'[^']*'/g, "$1$2_")
       // A star is not a glob in arithmetic, in the patterns of `case`, or in a comparison.
       .replaceAll(/\$?\(\((?:[^()]|\([^()]*\))*\)\)/g, "$$__")
       .replaceAll(/(;;|\bcase\s+\S+\s+in)\s+[^()\n]+\)/g, "$1;")
@@ -88,6 +90,11 @@ class ScriptWords {
     const onCommand = (words: readonly string[]) => this.#readCommand(words);
     for (const mention of shellMentions(plain, { variables: this.#variables, onCommand }))
       this.#note(mention);
+    // A program may get its list through a variable.
+    const assigned = [...text.matchAll(/\b(\w+)=/g)].flatMap(
+      ([, name = ""]) => this.#variables.get(name) ?? [],
+    );
+    for (const path of this.pathsOf(assigned).filter(isFile)) this.inputs.add(path);
   }
 
   #note(mention: Mention): void {
@@ -102,6 +109,8 @@ class ScriptWords {
       for (const folder of this.pathsOf(args).filter(isFolder)) this.#folders.add(folder);
     } else if (name === "source" || name === ".") {
       for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
+    } else if (name === "ls" && args.every((word) => word.startsWith("-"))) {
+      this.inputs.add(`${[...this.#folders].at(-1)}/*`);
     } else if (name === "find") {
       const pattern =
         args[args.findIndex((word) => /^-i?name$/.test(word)) + 1 || args.length] ?? "*";

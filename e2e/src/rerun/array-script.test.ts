@@ -1,0 +1,62 @@
+// Repeats `acme sbatch --local` after edits of the range, the script, its list and the files that it globs.
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { AcmeCommand } from "../harness/acme-command.js";
+import { itInSoak } from "../soak-mode.js";
+
+vi.setConfig({ testTimeout: 240_000 });
+
+function project(body: string) {
+  const cwd = mkdtempSync(join(tmpdir(), "acme-sbatch-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const env: Record<string, string> = {};
+  const acme = new AcmeCommand(cwd, env);
+  const write = (name: string, text: string) => writeFileSync(join(cwd, name), text);
+  const script = (directives: string) =>
+    write("job.sh", `#!/bin/bash\n#SBATCH ${directives}\n${body} >> made\n`);
+  /** Returns what the calls have appended, or the message of a refusal. */
+  const submit = async (...words: string[]) => {
+    const before = acme.lines("made").length;
+    const { stdout, stderr } = await acme.run("sbatch", "--local", "--wait", ...words, "job.sh");
+    return stdout === "" ? stderr : acme.lines("made").slice(before).sort().join();
+  };
+  script("--array=1-2 --mem=900G -c 64 --gres=gpu:8");
+  return { acme, env, write, script, submit };
+}
+
+it("adds indices, and refuses a repeat after its list has changed", async () => {
+  const { acme, write, script, submit } = project('sed -n "$SLURM_ARRAY_TASK_ID"p list');
+  write("list", "a\nb\nc\n");
+  expect(await submit()).toBe("a,b");
+  script("--array=2-3 --time=5");
+  expect(await submit()).toBe("c");
+  expect(await acme.describe(".acme-sbatch/job.sh")).toMatchObject({ calls: 3, done: 3 });
+  write("list", "new\na\nb\nc\n");
+  expect(await submit("--array=4")).toMatch(/list changed.*--update/);
+});
+
+itInSoak("watches a glob, except for the files that the run writes", async () => {
+  const body = `all=(- data/*.txt); f=\${all[$SLURM_ARRAY_TASK_ID]}; cp $f data/z$SLURM_ARRAY_TASK_ID.txt; echo $f`;
+  const { acme, write, submit } = project(body);
+  mkdirSync(join(acme.cwd, "data"));
+  for (const name of ["b", "c"]) write(`data/${name}.txt`, name);
+  expect(await submit()).toBe("data/b.txt,data/c.txt");
+  write("data/notes.md", "");
+  expect(await submit()).toBe("");
+  write("data/a.txt", "a");
+  expect(await submit()).toContain("data/a.txt changed");
+  expect(await submit("--update")).toBe("data/a.txt,data/b.txt");
+});
+
+itInSoak("is outdated by a range or a variable that the script reads", async () => {
+  const { acme, env, submit } = project("echo $RATE:$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT");
+  env.RATE = "5";
+  expect(await submit()).toBe("5:1/2,5:2/2");
+  expect(await submit("-a1")).toContain("outdated calls");
+  expect(await submit("-a1", "--update")).toBe("5:1/1");
+  env.RATE = "6";
+  expect(await submit("-a1")).toContain("outdated calls");
+  expect((await acme.run("resume", ".acme-sbatch/job.sh")).stderr).toContain("reads $RATE");
+});

@@ -1,0 +1,45 @@
+// The ways in which array scripts turn an index into an item, and the files that are watched for each.
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: these are lines for the shell.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join, relative } from "node:path";
+import { templateText } from "@acme/calls";
+import { expect, it } from "vitest";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { readBatchScript } from "./batch-script-files.js";
+
+it.each([
+  ['s="$(sed -n "$((SLURM_ARRAY_TASK_ID + 1))p" list.txt)"', ["list.txt"]],
+  ['s="$(awk \'{ if (NR == n) print $1 }\' "list.txt")"', ["list.txt"]],
+  ["mapfile -t all < list.txt", ["list.txt"]],
+  ["all=($(<list.txt))", ["list.txt"]],
+  ['list=${2:-list.txt}\nhead -1 "$list"', ["list.txt"]],
+  ['cat "$1"', ["list.txt"]],
+  ["export LIST=list.txt\nfit", ["list.txt"]],
+  ["source $PROJECT/config.sh\ns=`head -1 $LIST`", ["config.sh", "list.txt"]],
+  // The text does not show whether a `cd` is carried out, so both folders count.
+  ["cd data\nall=(*.nii)", ["*.nii", "data/*.nii"]],
+  ['for f in "$PROJECT"/data/sub-*/; do :; done', ["data/sub-*"]],
+  ["s=$(ls | head -1)", ["*"]],
+  ["s=$(ls data | head -1)", ["data"]],
+  ["s=$(find data -name '*.nii' | head -1)", ["data/**/*.nii"]],
+  ["python $PROJECT/fit.py --in=data/$SLURM_ARRAY_TASK_ID.nii", ["fit.py", "data/{index}.nii"]],
+  ["fit >> list.txt; mkdir -p data; rm data/*", []],
+  ['echo "***"; x=$((2 * 3)); case $x in\n 1) ;;\n *) ;;\nesac # list.txt', []],
+])("watches what %j uses", (body, expected) => {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, "data"));
+  const texts = {
+    "list.txt": "a",
+    "fit.py": "",
+    "config.sh": "LIST=list.txt",
+    "job.sh": `#!/bin/bash\n${body}\n`,
+  };
+  for (const [name, text] of Object.entries(texts)) writeFileSync(join(folder, name), text);
+  const { files } = readBatchScript(
+    { path: join(folder, "job.sh"), folder },
+    { 1: "list.txt", PROJECT: folder },
+  );
+  const globs = files.globs.map((glob) => join(glob.folder, glob.pattern));
+  const all = [...files.scripts, ...files.named, ...globs, ...files.indexed.map(templateText)];
+  expect(all.map((path) => relative(folder, path))).toEqual(expected);
+});
