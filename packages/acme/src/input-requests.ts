@@ -13,20 +13,22 @@ type Row = Readonly<Record<string, unknown>>;
 /** A column among the arguments of a map. */
 interface InputColumn {
   readonly name: string;
-  /** The position of its argument. */
+  /** The position of the argument that contains the column. */
   readonly at: number;
-  /** The named input that it is, or whose rows have it. */
+  /** The name of the input that is the column, or whose rows contain it. Undefined for a positional input. */
   readonly field?: string | undefined;
-  /** One for each call; undefined for a named input that is the column itself. */
+  /** The table row of each call. Undefined if the column is itself a named input. */
   readonly rows?: readonly Row[] | undefined;
   readonly cells: readonly unknown[];
 }
 
 /**
- * The arguments of a map without the columns that only say what its calls need.
+ * Reads the per-call resource options, and removes their columns from the arguments unless the calls use
+ * them.
  *
- * @param args - as `readInputs` gives them
- * @returns also the words that are left of the inputs, and the options for the map
+ * @param args - the arguments as `readInputs` returns them
+ * @returns the remaining arguments, the command-line inputs that they come from, and the options for the
+ *   map
  * @throws MapUsageError
  */
 export async function takeRequests(
@@ -57,13 +59,20 @@ export async function takeRequests(
   return { inputs: withoutColumns(args, unused), given, perCall: options };
 }
 
-/** In JavaScript a field that is missing is no error, so `row.mem` would go unnoticed. */
+/**
+ * Whether the function's source reads this field. A missing field such as `row.mem` throws no error in
+ * JavaScript, so the user needs a warning.
+ */
 function readsField(fn: object, name: string): boolean {
   const uses = Function.prototype.toString.call(fn).matchAll(/\.([\w$]+)|\[["']([^"']+)["']\]/g);
   return [...uses].some(([, word, key]) => (word ?? key) === name);
 }
 
-/** The same options for a stored run, which has only the columns that its calls use. @throws MapUsageError */
+/**
+ * Reads the per-call options for a resumed run, which has stored only the columns that its calls use.
+ *
+ * @throws MapUsageError
+ */
 export function resumedRequests(
   pmap: { readonly calls: readonly (readonly unknown[])[] },
   flags: ClusterFlags,
@@ -77,9 +86,9 @@ export function resumedRequests(
 }
 
 /**
- * The four options as the map takes them, and the columns that they come from.
+ * Converts the per-call flags to map options, and returns them with the columns that they were read from.
  *
- * @param hint - what to do about a column that is not there
+ * @param hint - the advice to show if a column does not exist
  * @throws MapUsageError
  */
 function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: string) {
@@ -142,13 +151,13 @@ function findColumn(
   throw refuse(`the inputs have no column ${name}${there}: ${hint}`);
 }
 
-/** With `--grid`, several calls have the same row. */
+/** Returns each call's row number if calls share rows, as with `--grid`. Otherwise returns undefined. */
 function rowNumbers({ rows }: InputColumn): number[] | undefined {
   const numbers = new Map([...new Set(rows)].map((row, at) => [row, at + 1]));
   return numbers.size === rows?.length ? undefined : rows?.map((row) => numbers.get(row) as number);
 }
 
-/** The arguments without these columns. An object of named inputs goes with its last field. */
+/** Returns the arguments without these columns. An object of named inputs is dropped if it becomes empty. */
 function withoutColumns(args: readonly unknown[], columns: readonly InputColumn[]) {
   const without = (row: Row, name: string) =>
     Object.fromEntries(Object.entries(row).filter(([key]) => key !== name));

@@ -1,5 +1,5 @@
-// Does what `acme map` and `acme resume` say: loads the function, makes the map, hands its results
-// on. Everything for people goes through the map's own printing, to standard error.
+// Implements `acme map` and `acme resume`: loads the function, runs the map and returns the lines for
+// stdout. Progress messages and warnings are printed to stderr.
 
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
@@ -41,14 +41,19 @@ type AnyMap = ParallelMap<readonly unknown[], unknown>;
 type Warn = (message: string) => void;
 type WhichMap = NonNullable<Parameters<typeof ParallelMap.open>[1]>;
 
-/** What a shell learns. */
+/** The output and exit code of a command. */
 export interface MapOutcome {
-  /** For standard output, a line each. */
+  /** The lines to print to stdout. */
   readonly lines: readonly string[];
   readonly exitCode: number;
 }
 
-/** @throws MapUsageError, ArgumentError for words that make no sense; FunctionShipError, … */
+/**
+ * Runs `acme map`.
+ *
+ * @throws MapUsageError or ArgumentError for an invalid command line; FunctionShipError and other errors of
+ *   a map
+ */
 export async function mapCommand(target: string | undefined, flags: MapFlags): Promise<MapOutcome> {
   const inputWarnings: string[] = [];
   const warn = (message: string): void => {
@@ -83,9 +88,9 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
     inputWarnings,
-    // Also on a cluster that is there: its own workers make the calls.
+    // Set this for an existing cluster too, so that acme's workers run the calls instead of Dask workers.
     python: isPython ? (flags.python ?? true) : undefined,
-    // A program carries these options itself.
+    // For a program, these options have already been passed to `command()`.
     ...(flags.command !== undefined && { needs: undefined, makes: undefined, ranks: undefined }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   }).catch((error: unknown) => {
@@ -120,7 +125,11 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
   return compute(pmap, flags, resumedRequests(pmap, flags));
 }
 
-/** @param folder - as it was typed */
+/**
+ * Opens a stored run, and reports an edited function as a FunctionEditedError.
+ *
+ * @param folder - the path as the user typed it, for the error message
+ */
 async function opened(path: string, folder: string, which: WhichMap): Promise<AnyMap> {
   try {
     return await ParallelMap.open(path, which);
@@ -194,7 +203,7 @@ const pythonTarget = /^(.+\.py)(?:[#:](.*))?$/;
 
 const moduleTarget = /^([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)[#:]([\w.]+)$/;
 
-/** `package.module:function`, if the target names a Python module and not a JavaScript file. */
+/** Returns `package.module:function` if the target names a Python module, and undefined otherwise. */
 function pythonModuleOf(target: string): string | undefined {
   const [, module, name] = moduleTarget.exec(target) ?? [];
   if (module === undefined || /\.[cm]?[jt]sx?$/.test(module)) return undefined;
@@ -223,7 +232,7 @@ async function exported(target: string): Promise<AnyFunction> {
     throw new MapUsageError(`${file}: there is no such file in ${process.cwd()}`);
   refuseShellScript(file);
   const namespace = await importModule(pathToFileURL(resolve(file)).href);
-  // A CommonJS module may show its exports under `default` alone.
+  // The exports of a CommonJS module may be available only under `default`.
   const module: Record<string, unknown> = {
     ...(namespace.default as object | undefined),
     ...namespace,
@@ -271,7 +280,7 @@ async function compute(
     if (typeof results === "string") return [results];
     return isValues ? values(results, options) : places(pmap, flags, results);
   };
-  // Options that are undefined count as given, where some make no sense together.
+  // Drop undefined options, because the checks for conflicting options would count them as given.
   const all = definedOnly({ ...optionsOf(flags), ...options, client });
   try {
     if (detach)

@@ -1,5 +1,5 @@
-// The words of `acme map`, `acme resume` and `acme results`: which there are and what people read
-// about them. What they do is told from outside.
+// Defines the arguments, flags and help texts of `acme map`, `resume`, `results` and `cancel`. The caller
+// supplies the implementations as `MapActions`.
 
 import type { TableFormat } from "@acme/client";
 import { type ValueType, valueTypes } from "@acme/config/names";
@@ -62,11 +62,11 @@ export interface ResultsFlags {
   table?: TableFormat;
   sort?: string;
   head?: number;
-  /** True: the default file. */
+  /** The path of the HTML report, or true for the default path. */
   report?: string | true;
 }
 
-/** What the commands do. */
+/** The implementations of the commands. */
 export interface MapActions {
   map(target: string | undefined, flags: MapFlags): Promise<void>;
   resume(folder: string, flags: ResumeFlags): Promise<void>;
@@ -122,7 +122,8 @@ function addMap(acme: Command, actions: MapActions): void {
     inputs.push({ text, isShared });
     return inputs;
   };
-  // Commander passes the words of a variadic option one by one, and does not say where it begins.
+  // Commander passes the values of a variadic option one by one, without marking where each `--files`
+  // begins, so count the values on the command line.
   let patterns: string[] = [];
   let left = 0;
   const noteFiles = (text: string) => {
@@ -159,7 +160,7 @@ function addMap(acme: Command, actions: MapActions): void {
   });
 }
 
-/** How many words each `--files` of a command line has. */
+/** Returns the number of values of each `--files` on a command line. */
 function filesCounts(words: readonly string[]): number[] {
   return words.flatMap((word, at) => {
     if (word !== "--files") return word.startsWith("--files=") ? 1 : [];
