@@ -1,5 +1,5 @@
-// The options that only a detached run has. They are stored with the run, so that a resumed one keeps them
-// as it keeps its resources.
+// Defines the options that apply only to a detached run, and stores them so that a resumed run can reuse
+// them.
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { type RunPaths, sessionsIn } from "@acme/runs";
@@ -8,7 +8,7 @@ import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
 import { otherOwnerOf } from "../status/run-author.js";
 
-/** Those options of {@link ParallelMap.detach} that `compute()` does not have. */
+/** The options of {@link ParallelMap.detach} that `compute()` does not have. */
 export interface OwnDetachOptions {
   /**
    * Shell command to run once when the run ends, whatever the outcome. It receives a summary on stdin and the variables
@@ -30,7 +30,7 @@ const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.
 export const storeDetachOptions = (paths: RunPaths, options: OwnDetachOptions): Promise<unknown> =>
   writeJson(pathOf(paths), options);
 
-/** @returns the given options with those of the last submission, and a sentence about the latter */
+/** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
 export async function withEarlierOptions(
   paths: RunPaths,
   given: OwnDetachOptions,
@@ -42,14 +42,17 @@ export async function withEarlierOptions(
   if (names.length === 0) return { options: given, note: undefined };
   const spell = spellingFor(reader);
   const text = names.map((name) => `${spell(name)} ${inspect(earlier[name])}`).join(", ");
-  // Their command would mail them, or worse, in this user's name.
+  // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
   const owner = otherOwnerOf([pathOf(paths)]);
   if (owner !== undefined) return { options: given, note: `not taken over from ${owner}: ${text}` };
   const kept = Object.fromEntries(names.map((name) => [name, earlier[name]]));
   return { options: { ...kept, ...definedOnly(given) }, note: `as before: ${text}` };
 }
 
-/** Version 0.2.0 has not stored them, but its command lines show whether there were any. */
+/**
+ * Returns a warning about options that were lost because version 0.2.0 did not store them. The recorded
+ * command lines show whether any were given.
+ */
 async function notStoredText(
   paths: RunPaths,
   given: OwnDetachOptions,

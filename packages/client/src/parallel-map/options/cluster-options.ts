@@ -1,5 +1,5 @@
-// The options of a map that say what a call needs and which cluster is started for it, and what they
-// come to for that cluster and for each task.
+// Defines a map's resource and cluster options, and converts them to task options and to a request for a
+// cluster.
 import { LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
@@ -39,7 +39,7 @@ export interface MapClusterOptions extends JobWish {
   readonly setupTimeout?: number | undefined;
 }
 
-/** With the other options of a map that bear on its cluster. */
+/** The cluster options, together with the other map options that affect the cluster. */
 export interface SizedOptions
   extends MapClusterOptions,
     Pick<TaskOptions, "slots" | "memoryBytes" | "resources"> {
@@ -65,7 +65,7 @@ export function refuseContradictions(options: MapClusterOptions): void {
   }
 }
 
-/** The options of tasks that say what a call needs. */
+/** Converts a call's resource requirements to task options. */
 export function taskNeeds(options: SizedOptions) {
   const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
   // A task that asks for 0 GPUs would still wait for a worker that has the resource.
@@ -80,10 +80,10 @@ export function taskNeeds(options: SizedOptions) {
   } satisfies TaskOptions;
 }
 
-/** Undefined: any worker will do. */
+/** Returns the resources that a worker needs to run one call, or undefined if there are no requirements. */
 function callNeeds(options: SizedOptions): CallNeeds | undefined {
   const { slots, memoryBytes, resources } = taskNeeds(options);
-  // Who says how large workers are has sized them for `slots` and `memoryBytes`.
+  // If the user set the worker size, assume that it already allows for `slots` and `memoryBytes`.
   const isSized = options.memPerWorker !== undefined;
   const needs = definedOnly({
     cpus: isSized ? options.cpusPerCall : slots,
@@ -93,7 +93,7 @@ function callNeeds(options: SizedOptions): CallNeeds | undefined {
   return Object.keys(needs).length === 0 ? undefined : needs;
 }
 
-/** What a cluster of its own is to be like for so many calls. */
+/** Describes the cluster that a map should start for the given number of calls. */
 export function clusterWish(
   options: SizedOptions,
   calls: number,
@@ -122,7 +122,10 @@ export function clusterWish(
   };
 }
 
-/** Options that are reported as ignored on a local cluster. A partition is not, so that a script runs anywhere. */
+/**
+ * Options that are reported as ignored on a local cluster. `partition` is ignored silently, so that the
+ * same script runs anywhere.
+ */
 const ofJobs = computeOptionNames(({ scope }) => scope === "jobs" || scope === "submission").filter(
   (name) => name !== "partition",
 );
@@ -134,9 +137,9 @@ export const ofSubmission = computeOptionNames(({ scope }) => scope === "submiss
 export const ofOwnCluster = computeOptionNames(({ scope }) => scope !== undefined);
 
 /**
- * What there is to say of options that do nothing on this cluster, or less than one may think.
+ * Returns messages about options that this cluster ignores, or whose effect may surprise the user.
  *
- * @param found - the cluster in words, unless it was started for the map
+ * @param found - a description of the existing cluster; undefined if the map started the cluster
  */
 export function clusterNotes(
   options: SizedOptions,

@@ -1,5 +1,5 @@
-// What a computation may be told, what it gives for it, and whether it makes sense: everything that
-// can be refused is refused before anything is written or sent.
+// Defines the options and result types of `compute()`, and validates the options before anything is written
+// or sent.
 
 import { inspect } from "node:util";
 import { type DeclaredFilesOptions, readDeclared } from "@acme/calls";
@@ -70,7 +70,10 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly timeLimitMs?: number | undefined;
   /** Milliseconds between SIGTERM and SIGKILL for a `command()` and its leftover child processes; default 5,000. */
   readonly gracePeriodMs?: number | undefined;
-  /** Most calls read from the inputs but not yet consumed from `run()`; default 10,000 or 8 per slot, if more. */
+  /**
+   * Maximum number of calls that have been read from the inputs but not yet consumed from `run()`. Default:
+   * 10,000 or 8 per slot, whichever is larger.
+   */
   readonly maxInFlight?: number | undefined;
   /** Maximum number of concurrent calls, for example to fit a licence limit; default: one per slot. */
   readonly parallelism?: number | undefined;
@@ -142,11 +145,12 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   /** Called when calls finish; calls that finish together cause one invocation. */
   readonly onProgress?: ((progress: MapProgress) => void) | undefined;
   /**
-   * Patterns of files that are no dependencies, such as `"cache/"` or `"*.log"`, among those that Python opens and
-   * those in input folders. They are stored with the run, and never hide code, arguments or `needs`.
+   * Patterns of files to exclude from dependency tracking, such as `"cache/"` or `"*.log"`. They apply to
+   * files that Python opens and files in input folders, but never to code, arguments or `needs`. They are
+   * stored with the run.
    */
   readonly ignore?: string | readonly string[] | undefined;
-  /** @internal What was doubtful when `acme map` read the inputs; stored with the run. */
+  /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
   /** Whether to print status messages and a progress bar to stderr; default true. */
   readonly progress?: boolean | undefined;
@@ -164,31 +168,31 @@ export interface ComputeOnlyOptions {
   readonly dryRun?: boolean | undefined;
 }
 
-/** A function, its calls and what was asked for: what a run is made from. */
+/** The function, inputs and options from which a run is created. */
 export interface MapDefinition {
   readonly fn: (...args: never[]) => unknown;
-  /** As they were when the run was asked for. */
+  /** The inputs as they were when the run was requested. */
   readonly inputs: Inputs;
   readonly options: ComputeMapOptions;
-  /** Where calls read relative paths; default: the working directory of this process. */
+  /** The folder against which calls resolve relative paths; default: the working directory of this process. */
   readonly cwd?: string | undefined;
-  /** What to tell when the calls begin. */
+  /** A message to print when the calls start. */
   readonly note?: string | undefined;
-  /** The calls are made in this process: by the function itself, and what one throws is thrown. */
+  /** Whether to call the function directly in this process, and rethrow its errors unchanged. */
   readonly isHere?: boolean;
-  /** Bytes that a worker needs, by a few calls on this machine. */
+  /** Estimates the bytes of memory that a worker needs, by running a few calls on this machine. */
   readonly estimateMemory?: () => Promise<number | undefined>;
-  /** Whether the time or the dependency in the job options has come; the map's clusters set it. */
+  /** Whether the start time or dependency in the job options has been satisfied. The map's clusters set this flag. */
   readonly delayedStart?: { hasCome: boolean };
-  /** The job options were not given now, but are those of the run that is resumed. */
+  /** Whether the job options were inherited from the run that is being resumed. */
   readonly keepsJobOptions?: boolean;
-  /** This process coordinates a detached run. */
+  /** Set if this process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
-  /** Told the path of the container as soon as it is there. */
+  /** Called with the path of the container as soon as the container exists. */
   readonly onContainer?: (path: string | undefined) => void;
 }
 
-/** The same, and what was asked for in vain. */
+/** The storage rules, with messages about options that have no effect. */
 export interface CheckedStorage extends StorageRules {
   readonly notes: readonly string[];
 }
@@ -209,7 +213,7 @@ const ofFiles = [
   "fsync",
 ] as const;
 
-/** Options that mean nothing with an output: what ACME warns of, we do. */
+/** The options that have no effect with each kind of output. They cause a warning, as in Python's ACME. */
 const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
   files: [],
   packed: [],
@@ -244,7 +248,10 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
   return { layout, dtype: layout?.dtype ?? dtype, kind, notes };
 }
 
-/** A misspelt option would be ignored without a word, and results go where nobody looks. */
+/**
+ * Rejects unknown, invalid and conflicting options. Ignoring a misspelt option could send results to the
+ * wrong place.
+ */
 function refuseWrong(options: ComputeMapOptions): void {
   checkOptions(names, options);
   refuseContradictions(options);
@@ -284,7 +291,11 @@ function refuseWrong(options: ComputeMapOptions): void {
   }
 }
 
-/** A client alone is plain enough. @throws ArgumentError for something else than options */
+/**
+ * Returns the options, accepting a bare client as shorthand for `{ client }`.
+ *
+ * @throws ArgumentError if the argument is neither a client nor an options object
+ */
 export function optionsOf<O extends object>(given: O): O {
   if (isClient(given)) return { client: given } as unknown as O;
   if (!isPlainObject(given)) checkOptions(names, given);
@@ -330,11 +341,11 @@ export type CallResult<R, O extends Output> = CallDone<R, O> | CallFailed;
 export type CallDone<R, O extends Output> = {
   /** The position of the call in the inputs. */
   readonly index: number;
-  /** Distinguishes it from a failed call. */
+  /** Distinguishes a successful call from a failed one. */
   readonly status: "done";
-  /** Attempts of this run; 0 if the result is that of an earlier one. */
+  /** Number of attempts in this run; 0 if the result was reused from an earlier run. */
   readonly attempts: number;
-  /** Milliseconds that the call took where it ran, its file included; undefined if done before. */
+  /** Run time of the call in milliseconds, including writing its result file. Undefined for a reused result. */
   readonly durationMs: number | undefined;
 } & (O extends "memory"
   ? { readonly value: Awaited<R> }
@@ -348,7 +359,11 @@ export interface CallFailed extends MapFailure {
   readonly status: "failed";
 }
 
-/** @throws ArgumentError for values that mean nothing */
+/**
+ * Returns the rules for failures, retries and concurrency, with defaults applied.
+ *
+ * @throws ArgumentError if a value is invalid
+ */
 export function mapRules(options: ComputeMapOptions): MapRules {
   const { onError = "throw", timeLimitMs } = options;
   if (onError !== "throw" && onError !== "continue" && onError !== "fail-fast") {

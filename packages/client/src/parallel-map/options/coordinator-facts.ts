@@ -1,31 +1,31 @@
-// What a map must know when it is one of the coordinators of a detached run, which follow each other.
-// Only types, since both the map and the detached run need them.
+// Types that a detached run passes to the map in its coordinator process. A run has one coordinator at a
+// time, and another takes over if that process exits.
 import type { Dashboard } from "@acme/credentials/dashboard-link";
 import type { Ownership } from "@acme/runs";
 import type { KeptCluster, RunJob } from "../../kept-cluster.js";
 
-/** The job of the coordinator before was killed for its memory. */
+/** Describes the previous coordinator's job, which was killed for exceeding its memory limit. */
 export interface MemoryKill {
   readonly job: string;
   readonly cluster: string;
-  /** The numbers of the calls that were begun there last. */
+  /** The numbers of the calls that were started last in that job. */
   readonly taskIds: readonly number[];
 }
 
 export interface Coordinator {
-  /** The same for all of them. */
+  /** An id that all coordinators of the run share. */
   readonly id: string;
   readonly kept: KeptCluster;
-  /** It has claimed the run folder, and releases it itself. */
+  /** The coordinator's ownership of the run folder. The coordinator releases it, not the map. */
   readonly owner: Ownership;
-  /** As it was found at the submission; undefined: this machine. */
+  /** The batch system that was detected at submission. Undefined if the run is local. */
   readonly batchSystem: string | undefined;
   /** The session that submitted the run, and its command line. */
   readonly session: number;
   readonly command: readonly string[];
   readonly memoryKill: MemoryKill | undefined;
-  /** The jobs of the run that the queue knows. */
+  /** Lists the run's jobs that are in the batch queue. */
   listJobs(): Promise<readonly RunJob[]>;
-  /** The cluster is there, and calls are about to be sent. */
+  /** Called when the cluster has started, before calls are submitted. */
   onBegin(dashboard: Dashboard | null): Promise<void>;
 }

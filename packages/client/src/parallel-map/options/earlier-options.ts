@@ -1,5 +1,5 @@
-// What a resumed run takes from `provenance.json`, where every version has recorded it: its resources,
-// limits and retries. Clients and addresses are never kept.
+// Restores the resources, limits and retries of a resumed run from `provenance.json`, where every release
+// has recorded them. Clients and addresses are never restored.
 
 import { inspect } from "node:util";
 import type { RunPaths } from "@acme/runs";
@@ -18,7 +18,7 @@ const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
 
 const kept = computeOptionNames((option) => option.kept);
 
-/** An option that is given now, and the earlier ones that it would contradict. */
+/** Each row names an option, followed by the earlier options that are dropped when it is given. */
 const replacing = [
   ["cleanupPayload", "container"],
   ["memPerCall", "memPerWorker", "memoryBytes"],
@@ -27,22 +27,23 @@ const replacing = [
   ["slots", "cpusPerCall"],
 ] as const;
 
-/** What earlier starts of the run were given; the latest wins. */
+/** Merges the options of the run's earlier sessions. Later sessions take precedence. */
 export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
   let options: ComputeMapOptions = {};
   for (const session of await sessionsIn(provenance)) {
     const given = Object.entries(session.options ?? {}).filter(([name, value]) => {
-      // JSON has made null of Infinity.
+      // Skip null, which is how JSON stores Infinity.
       return value !== null && kept.some((one) => one === name);
     });
-    // Each start records whether it ran in an allocation, also if it took that from an earlier one.
+    // Use only the latest `allocation`: every session records this option, even if it was inherited.
     options = override(without(options, ["allocation"]), Object.fromEntries(given));
   }
   return options;
 }
 
 function override<O extends Given>(earlier: O, given: O): O {
-  // The size of batch jobs does not suit this machine, nor the other way round.
+  // Drop the earlier cluster options when a run moves between this machine and a batch system, because the
+  // sizes would not fit.
   const isElsewhere = (given.partition ?? given.batchSystem) !== undefined || given.allocation;
   const isLocal = given.local ?? (!isElsewhere && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
@@ -53,13 +54,16 @@ function override<O extends Given>(earlier: O, given: O): O {
 const without = <O extends Given>(options: O, names: readonly string[]): O =>
   Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name))) as O;
 
-/** Where a run is resumed. */
+/** The environment in which a run is resumed. */
 export interface ResumePlace {
-  /** Whether it could run in a SLURM allocation. */
+  /** Whether this process is inside a SLURM allocation. */
   readonly inAllocation: boolean;
 }
 
-/** The earlier options that suit this start: either those of an allocation, or those of submitted jobs. */
+/**
+ * Returns the earlier options that still apply. Drops the job submission options if the run will use an
+ * allocation, and `allocation` otherwise.
+ */
 function suitable(earlier: Given, given: Given, place: ResumePlace) {
   const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
   const staysInside = earlier.allocation === true && place.inAllocation && !describesJobs;
@@ -67,10 +71,10 @@ function suitable(earlier: Given, given: Given, place: ResumePlace) {
 }
 
 /**
- * The options of a resumed run: the earlier ones, unless others are given.
+ * Merges the recorded options of a resumed run with the given options, which take precedence.
  *
- * @param requests - the values that the latest start had for each call
- * @returns also a sentence that names those that were kept, if any
+ * @param requests - the per-call values of the latest session
+ * @returns the options, and a message that lists the reused options, if any
  */
 export function resumedOptions(
   recorded: ComputeMapOptions,
@@ -87,7 +91,7 @@ export function resumedOptions(
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
 }
 
-/** The options of one start of a run, and the values that it had for each call. */
+/** The options and per-call values of one session of a run. */
 interface Start {
   readonly options: ComputeMapOptions;
   readonly requests: CallRequests | undefined;
@@ -100,9 +104,8 @@ const ofSize = [
 ] as const;
 
 /**
- * A map that is started again has only the options that it is given, unlike one that is resumed.
- *
- * @returns a sentence that names the earlier sizes that it lacks; undefined if there are none
+ * Returns a warning that lists the resource options that were given earlier but not now, or undefined if
+ * there are none. Unlike a resumed map, a map that is started again does not inherit options.
  */
 export function defaultSizesNote(earlier: Start, now: Start): string | undefined {
   const given = { ...now.options, ...now.requests } as unknown as Given;

@@ -1,16 +1,16 @@
 // Limits for the options of a map, and their defaults.
 
 export const optionLimits = Object.freeze({
-  /** Wait before the second attempt of a call, how it grows, and how far. */
+  /** The delay before the first retry of a call, followed by its growth factor and its maximum. */
   backoffMs: 500,
   backoffFactor: 2,
   backoffMaxMs: 60_000,
-  /** How much more memory is asked for after an attempt died for want of it. */
+  /** The factor by which a call's memory request grows after an out-of-memory failure. */
   memoryFactor: 2,
-  /** What a worker and its nanny take beside the memory of a call. */
+  /** The memory that a worker and its nanny use in addition to the memory of a call. */
   workerBytes: 200 * 1024 ** 2,
-  /** Less memory for a call is a size whose unit was forgotten. */
+  /** The minimum memory per call. A smaller value probably means that the user forgot the unit. */
   leastCallBytes: 1_000_000,
-  /** Longest time limit of a call: what a timer can wait. */
+  /** The maximum time limit of a call, which is the longest delay that `setTimeout` supports. */
   timeLimitMaxMs: 2 ** 31 - 1,
 });

@@ -1,4 +1,4 @@
-// Implements the checks that the table of map options names.
+// Implements the validation checks that the table of map options refers to by name.
 
 import { callLimits } from "@acme/calls";
 import { parseBytes } from "@acme/config";

@@ -1,5 +1,5 @@
-// Turns options that differ between calls, given as functions or as columns, into one checked value for
-// each call. What is left of the options is plain data, the same for all calls.
+// Turns options that differ between calls, given as functions or as columns, into one validated value per
+// call. The remaining options are plain data that all calls share.
 import { inspect } from "node:util";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
@@ -46,7 +46,7 @@ export type WithPerCall<Options, A extends readonly unknown[] = never> = Omit<
 
 type OfArguments = (...args: unknown[]) => unknown;
 
-/** As `acme map` gives a column, and as a run has stored its values. */
+/** Whether an option holds one value per call, either from a column of `acme map` or from a stored run. */
 export const isCallValues = (value: unknown): value is CallValues<unknown> =>
   Array.isArray((value as Partial<CallValues> | null | undefined)?.values);
 
@@ -58,7 +58,11 @@ const timeLimitCheck: Check = {
 const checkOfValues = (name: PerCallName): Check =>
   name === "timeLimitMs" ? timeLimitCheck : (checkOf(name) as Check);
 
-/** @throws ArgumentError that names the first call without a valid value */
+/**
+ * Separates the per-call values from the options that all calls share.
+ *
+ * @throws ArgumentError that names the first call without a valid value
+ */
 export function splitPerCall(
   given: WithPerCall<ComputeMapOptions>,
   inputs: Inputs,
@@ -111,7 +115,7 @@ function checked(name: PerCallName, given: CallValues<unknown>): CallValues {
   return { ...given, values };
 }
 
-/** What to raise for a call that ran out of memory. */
+/** Names the option or table cell that the user should increase after a call ran out of memory. */
 export function memorySetting(
   { requests }: Inputs,
   index: number,
