@@ -1,4 +1,4 @@
-"""Turns the arguments and settings of Dask's scheduler into flags and variables for ours."""
+"""Converts Dask's scheduler arguments and settings to acme's flags and environment variables."""
 
 from __future__ import annotations
 
@@ -15,12 +15,13 @@ from distributed import Security
 
 from acme_js._node import inherited_variables
 
-# Besides the scheduler's own, those that Dask reads while it unfolds a graph.
+# The configuration sections to forward: the scheduler's, and the sections that Dask reads while it
+# materializes a graph.
 _SECTIONS = ("distributed.scheduler", "array", "dataframe", "optimization")
 
 
 def scheme_of(protocol: str | None, host: str | None) -> str | None:
-    """The scheme that was asked for, such as ``tls``; as in Dask, the host may name it."""
+    """Returns the requested scheme, such as ``tls``. As in Dask, it may be part of the host."""
     if host and "://" in host:
         protocol = protocol or host
     scheme = protocol.partition("://")[0] if protocol else None
@@ -56,12 +57,13 @@ def listen_flags(
 def dashboard_flag(dashboard: bool | None, address: str | int | None) -> str:
     if dashboard is False or (dashboard is None and address is None):
         return "--no-dashboard"
-    # The page is plain HTTP, so ":8787" means this machine only; a host can still be named.
+    # The dashboard uses plain HTTP, so ":8787" listens on localhost only. Users can still name a
+    # host explicitly.
     return f"--dashboard-address={str(8787 if address is None else address).removeprefix(':')}"
 
 
 def certificate_flags(security: Security, private_folder: Path) -> list[str]:
-    """Certificates that exist only in memory are written to the folder."""
+    """Returns the TLS flags, after writing in-memory certificates to ``private_folder``."""
     tls = security.get_tls_config_for_role("scheduler")
     # Without a key file, the key is in the file of the certificate.
     given = {"ca-file": tls["ca_file"], "cert": tls["cert"], "key": tls["key"] or tls["cert"]}
@@ -77,7 +79,7 @@ def certificate_flags(security: Security, private_folder: Path) -> list[str]:
 
 
 def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
-    """What Dask's scheduler shares with the program: its settings and its import path."""
+    """Returns variables that pass this program's settings and import path to the scheduler."""
     defaults = dask.config.merge(*dask.config.defaults)
     settings = {
         name: value
@@ -99,7 +101,8 @@ def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
 
 
 def _leaves(name: str, value: Any) -> Iterator[tuple[str, Any]]:
-    # The keys of default-task-durations are function names, which a variable's name would alter.
+    # Keep default-task-durations whole: its keys are function names, which would be altered if
+    # they became part of a variable name.
     if isinstance(value, dict) and not name.endswith("durations"):
         for key, inner in value.items():
             yield from _leaves(f"{name}.{key}", inner)

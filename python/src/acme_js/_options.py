@@ -1,4 +1,4 @@
-"""The options of a map under their Python names, and what ``acme serve`` gets for them."""
+"""Validates the Python keywords of a map, and converts them to options for ``acme serve``."""
 
 from __future__ import annotations
 
@@ -11,20 +11,20 @@ from typing import Any
 from acme_js._arguments import Calls
 from acme_js._keywords import DETACH, IN_SECONDS, NAMES, PER_CALL, RESUME
 
-#: They are never passed on to the function.
+#: ACME's own options, which are never passed on to the function.
 OF_ACME = frozenset(
     """n_inputs write_worker_results cleanup_threshold_days output_dir result_shape result_dtype
     single_file write_pickle partition n_workers mem_per_worker setup_timeout setup_interactive
     stop_client verbose dryrun logfile""".split()
 )
 OF_DETACH = frozenset(DETACH)
-#: These are pickled with the function, so a stored run cannot be given others.
+#: Options that are pickled with the function, and so cannot be changed for a stored run.
 OF_CODE = ("initializer", "initargs")
 #: The options that ACME lacks. A parameter of the function with such a name takes precedence.
 OURS = frozenset([*NAMES, *OF_CODE]) - OF_ACME - OF_DETACH
 
 _OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
-#: Node, which checks the other options, does not get these as they are.
+#: Boolean options that are validated here, because Node does not receive them unchanged.
 _SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
 
 
@@ -63,7 +63,7 @@ def camel_case(name: str) -> str:
 
 
 def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, Any]:
-    """Everything but the choice of memory or files, which depends on the function."""
+    """Converts the options, except for the choice of memory or files, which needs the function."""
     options = {name: value for name, value in given.items() if value is not None}
     for name in ("n_inputs", "write_worker_results", "setup_interactive", "dryrun", *OF_CODE):
         options.pop(name, None)
