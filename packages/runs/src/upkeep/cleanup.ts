@@ -7,7 +7,7 @@ import { cleanUp, entriesIn, namesIn, statNow } from "@acme/runtime/files";
 import { counted, type Reader } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
 import { isOwned } from "../records/run-owner.js";
-import { isRunFolderName, mainRecords } from "../records/run-paths.js";
+import { guestIn, isRunFolderName, mainRecords } from "../records/run-paths.js";
 
 /** Options of {@link cleanup}. */
 export interface CleanupOptions {
@@ -87,9 +87,19 @@ export async function tidyRunFolders(
   return notes;
 }
 
+/** Whether the run of any function in this run folder has a live owner. */
+async function isInUse(path: string): Promise<boolean> {
+  const main = mainRecords(path);
+  for (const entry of entriesIn(main)) {
+    const isGuest = entry.isDirectory() && guestIn(entry.name) !== undefined;
+    if (isGuest && (await isOwned(join(main, entry.name)))) return true;
+  }
+  return isOwned(main);
+}
+
 async function remove(path: string): Promise<boolean> {
   try {
-    if (await isOwned(mainRecords(path))) return false;
+    if (await isInUse(path)) return false;
     return await cleanUp(path);
   } catch {
     return false;
