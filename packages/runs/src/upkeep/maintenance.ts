@@ -10,7 +10,7 @@ import { decodeValue } from "@acme/serialize";
 import { endContainer, fieldsIn, holdResults, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
 import { firstOf } from "../core/plan-text.js";
-import { RunFolderLinkError, RunInUseError } from "../errors.js";
+import { RunFolderLinkError, RunFolderLostError, RunInUseError } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
 import { storageLimits } from "../limits.js";
 import { isPackOf } from "../packs/pack-format.js";
@@ -20,7 +20,7 @@ import { lacksFields } from "../records/migration.js";
 import { revisionAttributes, wantsLinks } from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
-import { isOwned, OwnerToken } from "../records/run-owner.js";
+import { isOwned, type Ownership, OwnerToken } from "../records/run-owner.js";
 import { refuseLinks } from "../records/run-trust.js";
 import { givenArguments } from "../records/stored-inputs.js";
 import { UsageColumns } from "../records/usage-columns.js";
@@ -34,11 +34,14 @@ import { onlyInContainer, removeStaging, secureResults } from "./secure-results.
  *
  * @throws RunInUseError, RunFolderLinkError
  */
-async function asOwner<T>(storedRun: StoredRun, work: (state: RunState) => Promise<T>): Promise<T> {
+async function asOwner<T>(
+  storedRun: StoredRun,
+  work: (state: RunState, owner: Ownership) => Promise<T>,
+): Promise<T> {
   refuseLinks(storedRun.paths);
   const owner = await OwnerToken.claim(storedRun.paths.records);
   try {
-    return await work(await RunState.load(await reopenRun(storedRun)));
+    return await work(await RunState.load(await reopenRun(storedRun)), owner);
   } finally {
     await owner.release();
   }
@@ -48,10 +51,11 @@ async function asOwner<T>(storedRun: StoredRun, work: (state: RunState) => Promi
 export async function securedContent(
   state: RunState,
   calls: readonly CallState[],
+  owner?: Ownership,
 ): Promise<ContainerContent> {
   const { storedRun, count } = state;
   const { run, rules, paths } = storedRun;
-  const journal = await Journal.open(paths.journal);
+  const journal = await Journal.open(paths.journal, owner);
   const how = { restores: true, removes: "nothing" } as const;
   const secured = await secureResults(state, calls, journal, how).finally(() => journal.close());
   const usages = new UsageColumns();
@@ -87,18 +91,19 @@ export async function refreshContainer(
 ): Promise<boolean> {
   if (!isOwn(storedRun) || !(await isBehind(storedRun)) || (await isLive())) return false;
   try {
-    return await asOwner(storedRun, async (state) => {
+    return await asOwner(storedRun, async (state, owner) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
       const results = calls.flatMap(({ result }) => result?.written ?? []);
       if (isCopied(state.storedRun.run, results, await wantsLinks(storedRun.paths))) {
         calls = await state.calls({ checksSinceMs: -1 });
       }
       if ((await onlyInContainer(state, calls)).length > 0) return false;
-      await endContainer(await securedContent(state, calls));
+      await endContainer(await securedContent(state, calls, owner));
       return true;
     });
   } catch (error) {
     if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
+    if (error instanceof RunFolderLostError) return false;
     if (isReadOnly(error) || systemCodeOf(error) === "disk-full" || isOutOfSpace(error))
       return false;
     throw error;
@@ -151,10 +156,10 @@ export async function consolidateRun(storedRun: StoredRun): Promise<void> {
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
   if (isInContainer(run) && !(await needsFields(storedRun))) return;
-  await asOwner(storedRun, async (state) => {
-    if ((await state.held())?.isWhole) await addFields(state);
+  await asOwner(storedRun, async (state, owner) => {
+    if ((await state.held())?.isWhole) await addFields(state, owner);
     else if (!isInContainer(run))
-      await holdResults(await securedContent(state, await checked(state)));
+      await holdResults(await securedContent(state, await checked(state), owner));
   });
 }
 
@@ -189,12 +194,12 @@ async function needsFields({ paths }: StoredRun): Promise<boolean> {
   return lacksFields(hasFields, await namesIn(paths.payload));
 }
 
-async function addFields(state: RunState): Promise<void> {
+async function addFields(state: RunState, owner: Ownership): Promise<void> {
   if (!(await needsFields(state.storedRun))) return;
   const calls = await state.calls({ checksSinceMs: -1 });
   // Keep the container if it has the only good copy of a result.
   if (calls.some(({ result }) => result === undefined || result.place === "container")) return;
-  await holdResults(await securedContent(state, calls));
+  await holdResults(await securedContent(state, calls, owner));
 }
 
 /** @returns how many files were deleted @throws RunInUseError; ArgumentError if results are missing; Hdf5Error */
@@ -203,16 +208,16 @@ export async function tidyRun(storedRun: StoredRun): Promise<number> {
     const { folder } = storedRun.paths;
     throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
   }
-  return asOwner(storedRun, async (state) => {
+  return asOwner(storedRun, async (state, owner) => {
     const { run, paths } = state.storedRun;
-    await ((await state.held())?.isWhole ? addFields(state) : putInside(state));
+    await ((await state.held())?.isWhole ? addFields(state, owner) : putInside(state, owner));
     if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
     await removeStaging(state);
     return dropCopied(state.storedRun, { withRemoved: true });
   });
 }
 
-async function putInside(state: RunState): Promise<void> {
+async function putInside(state: RunState, owner: Ownership): Promise<void> {
   const { run, paths } = state.storedRun;
   const calls = await checked(state);
   const missing = calls.filter(({ result }) => result === undefined).length;
@@ -224,7 +229,7 @@ async function putInside(state: RunState): Promise<void> {
   }
   // An earlier session may already have deleted result files, so the container cannot be rebuilt.
   if (isInContainer(run)) throw new ArgumentError(`${paths.container} is damaged`);
-  if (await holdResults(await securedContent(state, calls))) return;
+  if (await holdResults(await securedContent(state, calls, owner))) return;
   throw new ArgumentError(
     `some results of ${paths.payload} cannot be read: verify() names them, and resuming the ` +
       "run computes them again",

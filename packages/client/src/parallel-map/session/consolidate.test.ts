@@ -1,6 +1,8 @@
 // The real array against the view on the files, as h5py reads both: wherever results are stacked,
 // when some are missing, differ in length, or are too large to be in memory together.
 
+import { readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { linkResults, type ResultShape } from "@acme/runs";
 import { expect, test } from "vitest";
@@ -119,4 +121,16 @@ test("consolidate rejects a run without a container", async () => {
   await files.close("cancelled", 1);
   await expect(consolidate(outputDir)).rejects.toThrow("its results are serialized");
   await expect(consolidate({ resultsContainer: undefined })).rejects.toThrow("no files yet");
+});
+
+test("consolidating keeps a displaced owner's late writes out of the journal", async () => {
+  const { paths } = await runOf({ count: 2, shape: [null], make: (i) => i, skip: 1 });
+  const token = join(paths.records, "owner-9.json");
+  const silentOwner = { host: "other-node", pid: 1, started: "", birth: "", released: false };
+  writeFileSync(token, JSON.stringify(silentOwner));
+  utimesSync(token, 1, 1);
+  await using oldJournal = await open(paths.journal, "a");
+  await consolidate({ resultsContainer: paths.container });
+  await oldJournal.write("late write\n");
+  expect(readFileSync(paths.journal, "utf8")).not.toContain("late write");
 });
