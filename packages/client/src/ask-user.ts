@@ -40,10 +40,11 @@ export async function askUser(question: Question): Promise<string> {
   const left = new AbortController();
   const interrupted = new InterruptedError("SIGINT");
   terminal.on("SIGINT", () => {
+    // Abort first: closing also aborts, and only the first reason is kept.
+    left.abort(interrupted);
     terminal.close();
     // readline intercepts Ctrl-C, so raise the signal that the terminal would normally send.
     process.kill(process.pid, "SIGINT");
-    left.abort(interrupted);
   });
   // No answer can arrive once the input has closed.
   terminal.on("close", () => left.abort());
