@@ -100,3 +100,8 @@ test.each([
   if (dtype !== undefined) expect(parseDtype(name)).toBe(dtype);
   else expect(() => parseDtype(name)).toThrow(expect.objectContaining({ code: "unknown-dtype" }));
 });
+
+test("a lossy conversion to uint64 clamps negative fractions to 0", () => {
+  const { data } = convert(asArray([-1.5, -0.5, 1.5]), "uint64", { lossy: true });
+  expect(data).toEqual(BigUint64Array.of(0n, 0n, 1n));
+});

@@ -160,18 +160,12 @@ class Conversion {
     const out = numericInfo(this.#to).create(source.length) as BigInt64Array;
     for (let i = 0; i < source.length; i++) {
       const value = source[i]!;
-      if (Number.isInteger(value)) {
-        const exact = BigInt(value);
+      if (Number.isInteger(value) || (this.#lossy && Number.isFinite(value))) {
+        const exact = BigInt(Math.trunc(value));
         out[i] = exact < low ? low : exact > high ? high : exact;
         if (exact >= low && exact <= high) continue;
       } else if (this.#lossy) {
-        out[i] = Number.isFinite(value)
-          ? BigInt(Math.trunc(value))
-          : value > 0
-            ? high
-            : value < 0
-              ? low
-              : 0n;
+        out[i] = value > 0 ? high : value < 0 ? low : 0n;
       }
       if (!this.#lossy) throw this.#loss(value, i);
     }
