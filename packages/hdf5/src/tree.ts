@@ -207,7 +207,7 @@ export function group(options: GroupOptions = {}): GroupNode {
  *   value.
  * @example
  * const template = group({ members: { x: dataset([0, 0]) }, attributes: { task: 0, host: "node7" } });
- * const members = { comp_0: filledGroup(template, [Float64Array.of(1, 2), Float64Array.of(3)]) };
+ * const members = { comp_0: filledGroup(template, [Float64Array.of(1, 2), Float64Array.of(3), undefined]) };
  */
 export function filledGroup(template: GroupNode, values: readonly FilledValue[]): FilledGroupNode {
   return { type: "filled-group", template, values };
