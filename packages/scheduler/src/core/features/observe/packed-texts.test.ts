@@ -8,6 +8,7 @@ it.each([
   ["equal ones", ["same", "same"]],
   ["strange ones", ['"\\n', "\u0000\u0001", "ü€😀", "ü€😁", "\ud800"]],
   ["long ones", ["x".repeat(300), `${"x".repeat(299)}y`, "x".repeat(10_000)]],
+  ["lengths beyond 16 bits", [65_534, 65_535, 65_536, 2 ** 20, 1].map((n, i) => `${i}`.repeat(n))],
 ])("round-trips %s", (_, texts) => {
   expect(unpackTexts(packTexts(texts))).toEqual(texts);
 });

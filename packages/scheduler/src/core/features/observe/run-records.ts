@@ -415,17 +415,20 @@ function* entriesOf(
   }
 }
 
-/**
- * Packs strings into one, omitting the prefix that each shares with its predecessor.
- *
- * @param texts - each must be shorter than 2^16 characters
- */
+/** A length is stored as a sum of 16-bit characters. This value means that another character follows. */
+const lengthContinues = 0xffff;
+
+/** Packs strings into one, omitting the prefix that each shares with its predecessor. */
 export function packTexts(texts: readonly string[]): string {
   const parts: string[] = [];
   let last = "";
   for (const text of texts) {
     const shared = sharedStart(last, text);
-    parts.push(String.fromCharCode(shared, text.length - shared), text.slice(shared));
+    parts.push(String.fromCharCode(shared));
+    for (let left = text.length - shared; left >= 0; left -= lengthContinues) {
+      parts.push(String.fromCharCode(Math.min(left, lengthContinues)));
+    }
+    parts.push(text.slice(shared));
     last = text;
   }
   return parts.join("");
@@ -436,9 +439,12 @@ export function unpackTexts(packed: string): string[] {
   const texts: string[] = [];
   let last = "";
   for (let at = 0; at < packed.length; ) {
-    const start = at + 2;
-    at = start + packed.charCodeAt(start - 1);
-    last = last.slice(0, packed.charCodeAt(start - 2)) + packed.slice(start, at);
+    const shared = packed.charCodeAt(at++);
+    let length = 0;
+    for (; packed.charCodeAt(at) === lengthContinues; at++) length += lengthContinues;
+    length += packed.charCodeAt(at++);
+    last = last.slice(0, shared) + packed.slice(at, at + length);
+    at += length;
     texts.push(last);
   }
   return texts;
