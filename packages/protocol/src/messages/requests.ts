@@ -126,7 +126,7 @@ const schedulerRequests = {
   },
   who_has: { keys: optional(list(key)) },
   has_what: { workers },
-  /** Returns {prefix: bytes}, or {key: bytes} if `summary` is false. */
+  /** Returns {key: bytes}, or {prefix: bytes} if `summary` is true. Unlike in Dask, it defaults to false. */
   nbytes: { keys: optional(list(key)), summary: optional(bool) },
   processing: { workers },
   ncores: { workers },
