@@ -9,7 +9,10 @@ import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
-  /** Id of the call: the position of its inputs and its result, starting at 0. */
+  /**
+   * Number of the call, starting at 0. It equals the call's position among the inputs, unless an update of the
+   * run has added, removed or reordered inputs: existing calls then keep their numbers.
+   */
   readonly taskId: number;
   /** Random seed of this call, an integer below 2^32. Stable across retries and resumes; differs per call and run. */
   readonly seed: number;

@@ -39,7 +39,7 @@ export class OutputFolderError extends AcmeError {
 /** Thrown when a result does not match `resultShape`. The result is not written. */
 export class ResultShapeError extends AcmeError {
   readonly code = "RESULT_SHAPE";
-  /** Position of the call among the inputs. */
+  /** Number of the call (its `taskId`), which may differ from its position after an update of the run. */
   readonly index: number;
   /** The expected shape, as text. */
   readonly expected: string;
@@ -87,7 +87,7 @@ export class NoResultError extends AcmeError {
 /** Thrown when a result cannot be stored in the requested format or dtype. The result is not written. */
 export class ResultValueError extends AcmeError {
   readonly code = "RESULT_VALUE";
-  /** Position of the call among the inputs. */
+  /** Number of the call (its `taskId`), which may differ from its position after an update of the run. */
   readonly index: number;
 
   constructor(index: number, why: Wording, cause: unknown) {
