@@ -77,8 +77,12 @@ export async function readInputs(
   { run, paths }: Pick<StoredRun, "run" | "paths">,
   { skipsCode, reload, move, from = import.meta.url }: InputsReading = {},
 ): Promise<StoredInputs> {
+  const isTooLarge = run.inputs.bytes > recordLimits.inputsKeptBytes;
+  const reason = isTooLarge
+    ? "were too large to be kept"
+    : "came from an iterator and were not stored";
   const why: Wording = (spell) =>
-    `its inputs were too large to be kept: make the map again, with the same ${spell("outputDir")}`;
+    `its inputs ${reason}: make the map again, with the same ${spell("outputDir")}`;
   if (!run.inputs.stored) throw new NoRunError(paths.run, why);
   let document: InputsDocument;
   const futures: string[] = [];
