@@ -5,7 +5,11 @@ import { join } from "node:path";
 import { repository } from "./circumstances.js";
 
 export const summaryPath = (
-  name: "bench" | `bench-${"everyday" | "newest" | "notebook" | "storage"}` | "soaks" | "systems",
+  name:
+    | "bench"
+    | `bench-${"everyday" | "newest" | "notebook" | "sbatch" | "storage"}`
+    | "soaks"
+    | "systems",
 ): string => join(repository, "e2e/results", `${name}.md`);
 
 /** The text of each section by its title; what comes before the first has the title "". */
