@@ -89,7 +89,7 @@ export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus
     for (const { kind, count } of told) {
       const known = kindAt(`${name}: ${kind}`, name, kind);
       known.count += count;
-      // Some of the messages are unknown, so show the general pattern.
+      // Not every failure of this kind has its message recorded, so show the pattern that they share.
       if (known.count > known.some.length) known.error = kind;
     }
   }

@@ -6,7 +6,7 @@ interface Look {
   readonly tone: Tone;
 }
 
-/** In the order in which a task goes through them. */
+/** The label and colour of each state, in the order in which a task goes through the states. */
 export const stateLooks: Readonly<Record<string, Look>> = {
   released: { words: "released", tone: "soft" },
   waiting: { words: "waiting for dependencies", tone: "waiting" },

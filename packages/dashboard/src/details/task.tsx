@@ -18,11 +18,12 @@ import { IncidentStory } from "./failures.js";
 import { taskIncident } from "./incidents.js";
 import { State } from "./states.js";
 
-/** The query is `?key=…`, or identifies a bar of the task stream in the form that `task.json` accepts. */
+/** Shows the task `?key=…`. The query may instead identify a bar of the task stream, as for `task.json`. */
 export function TaskView({ query }: { query: URLSearchParams }) {
   const asked = useAnswer("task.json", Object.fromEntries(query));
   const key = asked.answer?.key;
-  // Switch to the key, because a bar may refer to another task as the stream advances.
+  // If the URL identifies a bar, replace it with the task's key. As the stream advances, the same bar
+  // position may come to mean another task.
   useEffect(() => {
     if (key !== undefined && !query.has("key")) location.replace(linkTo("task", { key }));
   }, [key, query]);

@@ -152,8 +152,8 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
     return depthOf(to) - depthOf(from);
   };
   /**
-   * Picks each node's shortest outgoing (0) or incoming (1) edge. Ties rotate, so that the edges do not all
-   * meet at one node.
+   * Picks each node's shortest outgoing (`end` is 0) or incoming (`end` is 1) edge. Among equally short
+   * edges, successive nodes pick different ones, so that the edges do not all meet at one node.
    */
   const shortest = (end: 0 | 1): number[] => {
     const known = new Map<number, number[]>();

@@ -52,7 +52,7 @@ export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
         </span>
       </p>
       <Counts of={map} hasEnded />
-      {/* Such calls are recorded only in the run folder, which is read after shutdown. */}
+      {/* Calls that end during shutdown are recorded only in the run folder, which is read afterwards. */}
       {unfinishedCalls(map) > 0 && map.folder !== null ? (
         <p class="soft">
           Calls that ended while it was stopping may not be counted. Their results are kept.

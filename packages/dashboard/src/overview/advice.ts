@@ -21,7 +21,7 @@ export interface Advice {
 
 export interface Known {
   readonly status: Status;
-  /** May be only the first workers of a large cluster. */
+  /** The workers. On a large cluster, this list may be truncated. */
   readonly workers: readonly WorkerStatus[];
   readonly failures: Failures | undefined;
   readonly history: History | undefined;

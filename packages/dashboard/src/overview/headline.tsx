@@ -96,7 +96,7 @@ const Tile = ({ name, value, note, tone }: TileProps) => (
 function waitingFor({ tasks, workerCount }: Status, all: number): string {
   const { waiting = 0, queued = 0, "no-worker": homeless = 0 } = tasks;
   if (workerCount === 0 && queued + homeless > 0) return "for a worker";
-  // Most are map calls that have not been submitted as tasks yet.
+  // Most of the waiting work consists of map calls that have not been submitted as tasks yet.
   if (all > 2 * openTasks(tasks)) return "to be submitted";
   if (all === 0 || waiting + queued + homeless === 0) return "";
   if (homeless > waiting + queued) return "for a suitable worker";

@@ -81,7 +81,8 @@ export function pastFunctions(
     one[kind === "compute" ? "done" : "failed"] += count;
     one.spentMs += ms;
   }
-  // Prefer counts of outcomes to counts of runs, because a task may be retried or make many calls.
+  // The task stream counts executions, which is misleading if a task is retried or runs many map calls. So
+  // use the scheduler's counts of final outcomes where they exist.
   const counted = new Map(outcomes.map((one) => [one.name, one]));
   return past
     .map((one) => ({ ...one, ...counted.get(one.name) }))

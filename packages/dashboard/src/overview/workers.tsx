@@ -150,7 +150,7 @@ function Row({ worker, atMs, does }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const full = share(memoryBytes, memoryLimitBytes);
   const trouble = troubleOf(worker, atMs);
-  // Very short tasks are never reported as running.
+  // Very short tasks are never reported as running, so a worker can be busy with no function to show.
   const others = busyThreads(worker) > 0 ? "short tasks" : trouble === null ? "idle" : "";
   const doing = [...(does ?? [])].map(([one, times]) => (times > 1 ? `${times} × ${one}` : one));
   return (

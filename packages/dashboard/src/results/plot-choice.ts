@@ -10,7 +10,7 @@ export const pointsShown = 1_500;
 
 /** Returns the columns that can be plotted, most informative first. */
 export function plottable(run: Run): Column[] {
-  // Functions often return an input beside their results.
+  // Detects a result column that merely repeats an input, as functions often return their inputs too.
   const isInput = ({ values }: Column) =>
     run.inputs.some((input) =>
       values.every((one, row) => one === null || one === input.values[row]),

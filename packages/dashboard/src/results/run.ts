@@ -77,7 +77,7 @@ export class Run {
     return this.column("call").values[row] as number;
   }
 
-  /** Undefined if the call is not in the sample. */
+  /** Returns the row of a call, or undefined if the call is not among those sampled for the report. */
   rowOf(call: number): number | undefined {
     this.#rowsOfCalls ??= new Map(this.column("call").values.map((one, row) => [one, row]));
     return this.#rowsOfCalls.get(call);

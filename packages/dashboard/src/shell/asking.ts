@@ -28,7 +28,7 @@ interface Question {
 export interface Repeated<T> {
   readonly name: string;
   readonly ask: (source: Source) => Promise<T>;
-  /** Returns the delay before the next request. It starts at the response, so a slow scheduler is polled less. */
+  /** Returns the delay between a response and the next request. A slow scheduler is thus polled less often. */
   readonly pauseMs: (answer: T) => number;
 }
 

@@ -36,7 +36,7 @@ export function awaitEnding(headers: Record<string, string>): Promise<Ending> {
   });
 }
 
-/** Undefined if the connection broke, which the other requests of the page report. */
+/** Requests the final state. Returns undefined on failure: the page's regular polls already show such errors. */
 async function request(url: string, headers: Record<string, string>): Promise<Ending | undefined> {
   try {
     const answer = await fetch(url, { headers });

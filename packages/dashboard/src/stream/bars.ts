@@ -1,5 +1,7 @@
 // Accumulates the bars of the task stream from the scheduler's incremental responses, and looks them up by
-// time and lane.
+// time and lane. A lane holds the bars of one worker thread, or a worker's transfers or waiting tasks.
+// Finished bars arrive in numbered blocks called parts. Bars that can still change arrive anew in each
+// response: "running" bars, and "growing" bars, into which further short runs may be merged.
 import {
   BarColumns,
   barKinds,
@@ -16,7 +18,7 @@ export interface Piece {
   readonly length: number;
   readonly fromMs: number;
   readonly toMs: number;
-  /** How `/task.json` identifies these bars: by index within a part, or by lane if growing or running. */
+  /** Where these bars came from. `/task.json` identifies a bar by its index within a part, or else by its lane. */
   readonly source: { readonly part: number } | "growing" | "running";
 }
 

@@ -5,8 +5,8 @@ import { StreamBars } from "./bars.js";
 
 const known = new WeakMap<Inquirer, StreamBars>();
 /**
- * The target number of lanes fetched per second. Each response repeats the running bar of every thread, so
- * large clusters are polled less often.
+ * The target number of lanes (about one per thread) fetched per second. Each response repeats the running
+ * bar of every thread, so large clusters are polled less often.
  */
 const perSecond = 400;
 

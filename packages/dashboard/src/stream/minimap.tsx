@@ -25,7 +25,7 @@ export function Minimap({ bars, run, window, gutter, width, show }: MinimapProps
   const plot = Math.max(1, width - gutter);
   const { isDark } = useColours();
   const runMs = Math.max(1, run.toMs - run.fromMs);
-  // As dependencies, `lastMs` stands in for the bars and `isDark` for the colours.
+  // The effect depends on `lastMs` to detect new bars, and on `isDark` to detect new colours.
   useLayoutEffect(() => {
     const context = canvas.current?.getContext("2d");
     if (context == null || run.toMs <= 0) return;

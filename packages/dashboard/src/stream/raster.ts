@@ -1,6 +1,7 @@
 // Rasterizes bars. For each row and pixel column, it computes the share of the row's threads in each
 // activity, so that bars narrower than a pixel still count and a row can represent many threads. The cost
-// depends on the visible bars and pixels, not on the length of the run.
+// depends on the visible bars and pixels, not on the length of the run. A "look" is the colour or pattern
+// of one function or activity.
 import type { Piece, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 

@@ -1,5 +1,6 @@
 // Assigns the task stream's lanes to rows. Each thread gets its own row if there is room. Otherwise a row
-// represents one or more workers, and shows the share of their threads that are busy.
+// represents one or more workers, and shows the share of their threads that are busy. A lane holds the bars
+// of one thread, or a worker's transfers or waiting tasks.
 
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";

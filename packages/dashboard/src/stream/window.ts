@@ -47,7 +47,10 @@ export function panned(view: TimeView, byMs: number, run: Run): TimeView {
   return placed(fromMs + byMs, toMs - fromMs, run);
 }
 
-/** Positions the window. At the end of the run it resumes following, and if it covers the run it grows with it. */
+/**
+ * Positions the window. A window at the end of the run follows the current time again, and a window that
+ * covers the whole run grows with the run.
+ */
 export function placed(fromMs: number, spanMs: number, run: Run): TimeView {
   if (spanMs >= lengthOf(run)) return wholeRun;
   if (fromMs >= run.toMs - spanMs - spanMs / 500) return { spanMs, fromMs: null };
