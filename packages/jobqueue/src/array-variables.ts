@@ -41,6 +41,6 @@ export function withoutArrayVariables(
   return ["/usr/bin/env", ...names.map((name) => `-u ${name}`), ...starter];
 }
 
-/** The variables of the user's own array job, in whose allocation a map runs. */
+/** Returns the array variables of the enclosing job, for a map that runs inside the user's own array job. */
 export const enclosingArrayVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(env).filter(([name]) => bySystem.slurm.includes(name)));

@@ -81,7 +81,10 @@ export interface AdaptOptions {
   readonly targetDurationMs?: number | undefined;
   /** Milliseconds after scaling up during which no running job is retired; default 10,000. */
   readonly cooldownMs?: number | undefined;
-  /** Milliseconds that jobs may be pending before submission pauses, and stay once unneeded; default 60,000. */
+  /**
+   * Scaling up pauses once a job has been pending for this many milliseconds. Pending jobs that are no
+   * longer needed are also kept for this long. Default 60,000.
+   */
   readonly patienceMs?: number | undefined;
 }
 

@@ -1,4 +1,5 @@
-// The parts from which a job-queue cluster is constructed, whether it was started or attached to.
+// The parts from which a job-queue cluster is constructed, whether it was started or attached to. A
+// detached run is a map that continues without the user's process, driven by a coordinator process.
 import type { JobKeeper } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";

@@ -1,5 +1,6 @@
-// The public base class of clusters whose workers are batch jobs. It delegates all decisions about jobs to
-// the core, through `Reconciler`.
+// The public base class of clusters whose workers are batch jobs. All decisions about jobs are made by the
+// state machine in core/, which `Reconciler` drives. A detached run is a map that continues without the
+// user's process; its coordinator is the process that currently drives it.
 
 import { EventEmitter } from "node:events";
 import type { BatchJobs } from "@acme/client";

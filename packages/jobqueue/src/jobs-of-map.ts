@@ -87,7 +87,7 @@ export class JobsOfMap implements BatchJobs {
   releaseIdle(bounds: AdaptOptions = {}): void {
     const { job, kept, options } = this.#parts;
     const { processes } = job;
-    // A coordinator begins with the jobs that are left, which may be fewer than the run has asked for.
+    // Prefer the size that a detached run requested. A process that takes over may inherit fewer jobs.
     const asked = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
     this.#bounds = { maximum: Math.max(asked, 1), ...this.#bounds, ...bounds };
     const { maximum: workers = 0 } = this.#bounds;
@@ -161,8 +161,8 @@ export class JobsOfMap implements BatchJobs {
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
     const end = { outcome: report.outcome, ...(report.isTimedOut && { isExpired: true as const }) };
     const limit = limitReached(end, output, this.#afterKill.has(report.name ?? ""));
-    // With several workers per job, the culprit is unknown here. Their individual memory limits identify
-    // it.
+    // With several workers per job, we cannot tell which used the memory, and rely on their own memory
+    // limits.
     if (limit === "memory" && job.processes === 1) return { limit };
     if (limit !== "time" || startMs === null) return undefined;
     const endedMs = endMs ?? report.sinceMs;

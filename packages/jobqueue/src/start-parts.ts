@@ -162,7 +162,7 @@ interface ScriptPlace {
   readonly launcher?: readonly string[] | undefined;
 }
 
-/** The script of the first jobs, and that of later ones if the user has delayed the start. */
+/** Builds the job script. If the user has delayed the start, also builds one without the delay for later jobs. */
 function scriptsOf(
   driver: BatchDriver,
   job: ResolvedJob,

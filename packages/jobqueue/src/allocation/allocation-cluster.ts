@@ -114,7 +114,8 @@ export class AllocationCluster implements ClusterHandle {
       this.#steps.add(step);
       const how = await step.ended;
       this.#steps.delete(step);
-      // Pause first. If the time limit ended the step, this process is about to receive a signal too.
+      // Pause before restarting. If the time limit ended the step, this process is about to be signalled
+      // too.
       await sleep(restartPauseMs, undefined, { signal });
       const over = await this.#parts.whyOver();
       if (over !== undefined) return over;

@@ -7,7 +7,7 @@ export const allocationLimits = Object.freeze({
   firstWorkerMs: 600_000,
   /** How long to wait for the remaining workers, so that even a short map uses all nodes. */
   otherWorkersMs: 10_000,
-  /** Replaces `otherWorkersMs` if calls differ in size, since they are checked against the connected workers. */
+  /** Replaces `otherWorkersMs` if calls differ in size, since each call must fit one of the connected workers. */
   allSizesMs: 120_000,
   /** Maximum consecutive restarts of a node's workers, and the pause before each. */
   restarts: 3,

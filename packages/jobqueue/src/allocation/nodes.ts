@@ -29,7 +29,7 @@ export interface Allocation {
 
 /** @throws BatchOutputError */
 export function parseAllocation(output: string, jobId: string, env: Environment): Allocation {
-  // The id of an array's last job also selects all other jobs of that array.
+  // Keep only this job's records. Given the id of an array's last job, scontrol lists the whole array.
   const records = output.split(/^(?=JobId=)/m).filter((record) => {
     const [firstLine = "", secondLine = ""] = record.split("\n");
     const head = `${firstLine} ${secondLine}`;

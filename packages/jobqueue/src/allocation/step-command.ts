@@ -74,7 +74,7 @@ export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): 
     `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
     `export SLURM_JOB_NODELIST=${name} SLURM_NODELIST=${name} SLURM_JOB_NUM_NODES=1 SLURM_NNODES=1`,
     `export SLURM_JOB_CPUS_PER_NODE=${node.cpus} SLURM_TASKS_PER_NODE=${node.cpus}`,
-    // Do not set this if calls of different sizes share a worker, since no single value is right.
+    // Leave the CPU count unset if calls of different sizes share a worker, since no single value is right.
     ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
     // Hide surplus GPUs, because the workers divide all visible GPUs among themselves.
     ...(gpus === 0 ? [] : [keepGpus(count * gpus)]),

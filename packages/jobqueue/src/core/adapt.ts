@@ -1,7 +1,7 @@
 // Adaptive scaling. Sets the number of jobs from the scheduler's target (its "wish"), the user's bounds and
 // the state of the queue. Scaling up is immediate, and scaling down is delayed. The scheduler chooses which
 // workers to retire, and a job is always retired as a whole, after its workers have handed over their
-// results.
+// results. See state.ts for slots, detached runs and coordinators.
 
 import { isOwn } from "./detached.js";
 import { cancel, drain, giveUp } from "./job-ends.js";
@@ -71,7 +71,8 @@ export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): v
   if (wishes.length > rules.waitCount) wishes.shift();
   // Once submissions have been given up, the target cannot exceed the jobs that exist.
   if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
-  // The scheduler's target excludes the calls that are finishing in jobs near their time limit.
+  // Add the jobs that are finishing calls near their time limit, as the scheduler's target excludes those
+  // calls.
   const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
   const total = Math.max(wish, Math.min(jobs + finishing, rules.maximumJobs));
   if (total >= state.wantedJobs) growTo(turn, adapting, total);
@@ -97,8 +98,8 @@ function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
   adapting.surplus.most = Math.max(adapting.surplus.most, wish);
   const { sinceMs, most } = adapting.surplus;
   // Cancel pending jobs only after `patienceMs`, since they cost nothing and would lose their queue
-  // position. Like a job array, a detached run keeps a pending job per remaining call, in case a running
-  // job times out.
+  // position. A detached run keeps one pending job for each remaining call, in case a running job times
+  // out.
   const { live, up } = counts(turn);
   const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
   if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, unneeded);

@@ -8,6 +8,9 @@
 // For example, a job in round 1 fails before any further call ends. Its replacement is in round 2, and is
 // submitted at least 15 s after the failed job was (`roundPausesMs[1]`). Once a call ends, rounds restart
 // at 0.
+//
+// A detached run is a map that continues without the user's process. Its coordinator is the process that
+// runs the scheduler and sends the calls, often inside one of the jobs. A slot is our record of one job.
 import type { JobDemand, SubmitObstacle } from "@acme/client";
 import type { JobMark, SubmitFailure } from "./outbox.js";
 import { noteFullQuota } from "./quota.js";
@@ -74,7 +77,10 @@ function holdUp(
   detached.obstacle = { ...obstacle, sinceMs };
 }
 
-/** Clears an obstacle caused by failed jobs, once no job is missing. Submission errors still affect the standby. */
+/**
+ * Clears an obstacle caused by failed jobs. Called once no job is missing. An obstacle caused by a
+ * submission error stays, because submitting the standby job would hit the same error.
+ */
 export function forgetPause(detached: Detached): void {
   const { kind } = detached.obstacle ?? {};
   if (kind === "failing" || kind === "given-up") detached.obstacle = null;

@@ -1,5 +1,6 @@
 // Submits and retires jobs to match the target number, and handles the results of submissions. A scale
-// request is answered once all the jobs that it needs are in the queue.
+// request is answered once all the jobs that it needs are in the queue. See state.ts for slots, detached
+// runs, coordinators and standby jobs.
 import type { JobRef } from "../drivers/driver.js";
 import {
   forgetPause,
@@ -66,7 +67,7 @@ function missingJobs(state: ReconcileState): number {
   return Math.min(missing, adapting.rules.maximumJobs - countSlots(slots, mayRunCalls));
 }
 
-/** A job that has been asked to leave may be in the middle of a call too. */
+/** Whether a job may be running calls. This includes a draining job, which may be in the middle of a call. */
 const mayRunCalls = (slot: Slot): boolean =>
   hasPlace(slot) || (slot.phase === "draining" && slot.workers.length > 0 && !slot.expiring);
 
@@ -155,7 +156,7 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
     return;
   }
   if (state.servesMap && state.wasPossible) {
-    // A limit was lowered or an account was suspended, perhaps only for a while.
+    // Retry later. A limit may have been lowered or an account suspended only temporarily.
     out.log.push({ level: "warn", text: `a job will be submitted later: ${message}` });
     state.submitAfterMs = nowMs + state.limits.refusedPauseMaxMs;
     return;
@@ -172,7 +173,10 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   }
 }
 
-/** Continues with the jobs that fit in the quota. Returns false if none ever did, which suggests a bad request. */
+/**
+ * Continues with the jobs that fit in the user's quota. Returns false if no job was ever accepted, which
+ * suggests that the request itself is at fault.
+ */
 function makeDoWithFewer(turn: Turn, message: string): boolean {
   const { state, out } = turn;
   const live = countSlots(state.slots, hasPlace);

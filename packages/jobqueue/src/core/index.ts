@@ -1,4 +1,5 @@
-// The interface of the job-queue core for its shell. The core runs no commands and reads no clock.
+// The exports of the job-queue core, the state machine that decides which jobs to submit and cancel. The
+// core runs no commands and reads no clock; the code in ../shell does that for it.
 
 export { laterMark } from "./detached.js";
 export { isBlocked, isSuspended } from "./job-states.js";

@@ -1,5 +1,5 @@
 // Drains and cancels jobs, and backs off after job failures. Also logs how jobs ended, combining many
-// identical endings into one line.
+// identical endings into one line. See state.ts for slots, detached runs and coordinators.
 import { getOrInsert } from "@acme/runtime/values";
 import { isOwn } from "./detached.js";
 import { isSuspended } from "./job-states.js";
@@ -49,7 +49,8 @@ export function fail(turn: Turn, slot: Slot | null, text: string): void {
     out.tail.push({ slot: slot.id, ref });
     state.tails.add(slot.id);
   }
-  // A detached run instead gives up after a number of rounds, counted across all its coordinators.
+  // A detached run ignores this limit. It gives up after too many replacements without progress
+  // (detached.ts).
   if (count < limits.failures || state.detached !== null) return;
   const when = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
   giveUp(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
@@ -110,7 +111,7 @@ export function awaitExit({ state, nowMs, touched }: Turn, slot: Slot): void {
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
 
-/** Stops tracking the coordinator's job without cancelling it, since it may still have to write the container. */
+/** Stops tracking the coordinator's job without cancelling it, since it may still have to write the results file. */
 function leaveToItself({ state }: Turn, slot: Slot): void {
   state.slots.delete(slot.id);
   state.others = [...state.others, nameOf(slot)];

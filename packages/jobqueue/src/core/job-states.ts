@@ -2,7 +2,7 @@
 // strings.
 import type { JobStatus } from "../drivers/driver.js";
 
-/** Drivers report a suspended job as running, since it keeps its processes. */
+/** Whether a job is suspended. Drivers report such a job as running, since it keeps its processes. */
 export const isSuspended = (status: JobStatus | null): boolean =>
   status?.state === "running" && /SUSP|Susp|^(?:STOPPED|R?[sSTU])$/.test(status.word);
 

@@ -1,5 +1,5 @@
-// The timeouts, retry limits and other bounds of the job-queue core. Limits of single commands are in the
-// shell.
+// The timeouts, retry limits and other bounds for managing a cluster's jobs. Limits of single commands are
+// in shell/limits.ts. See state.ts for detached runs and coordinators.
 
 export const reconcileLimits = {
   /** Poll interval while a job is pending or starting. */
@@ -48,16 +48,20 @@ export const reconcileLimits = {
   fullBackoffMs: 30_000,
   /** The maximum of that delay while we have jobs in the queue. A job that ends is still replaced at once. */
   fullBackoffMaxMs: 900_000,
-  /** A quota that an earlier coordinator has found counts as this many refusals, so that the pauses stay long. */
+  /** The rejection count to start from if an earlier coordinator found the quota full. It keeps the delays long. */
   inheritedRefusals: 5,
   /** Whether to wait for quota even with no jobs in the queue, since the map's other clusters may be using it. */
   sharesQuota: false,
   /**
-   * In a detached run, the minimum time between submitting a job that made no progress and submitting its
-   * replacement, by round. After the last round, jobs are no longer replaced.
+   * In a detached run, the minimum time between submitting a job and submitting its replacement. The index
+   * is the number of consecutive replacements without progress. Past the last entry, jobs are no longer
+   * replaced.
    */
   roundPausesMs: [0, 15_000, 60_000, 240_000, 960_000] as readonly number[],
-  /** While every task has a job, a running job starts a task only if it has time for this many average tasks. */
+  /**
+   * If there are enough jobs to give every task its own, a running job starts another task only if its
+   * remaining time is this many times the task's expected duration.
+   */
   safeTasks: 3,
   /** Maximum delay between submission attempts of a detached run. The longer one applies after a rejection. */
   retryPauseMaxMs: 120_000,

@@ -1,5 +1,6 @@
-// The inputs and outputs of the job-queue core. Events are plain data, and are the only way to change its
-// state. The outbox lists the actions that the shell must carry out.
+// The inputs and outputs of the job-queue core, the state machine that decides which jobs to submit and
+// cancel. Events are plain data, and are the only way to change its state. The outbox lists the actions for
+// the shell, the code that performs I/O. See state.ts for slots and detached runs.
 import type { JobDemand } from "@acme/client";
 import type { BatchOutcome, JobRef, JobStatus } from "../drivers/driver.js";
 import type { AdaptRules } from "./limits.js";
@@ -101,7 +102,7 @@ interface Retire {
   readonly slot: number;
   readonly workers: readonly string[];
   readonly withinMs: number;
-  /** If no other worker can take their results: whether the workers stay, wait for one, or drop the results. */
+  /** What the workers do if no other worker can take their results: stay, wait for a worker, or drop the results. */
   readonly untaken: Untaken;
 }
 

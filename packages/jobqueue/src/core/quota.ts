@@ -21,7 +21,7 @@ export function roomInQuota({ state, nowMs }: Turn): number {
 export function noteFullQuota({ state, nowMs }: Turn): number {
   const { fullBackoffMs, fullBackoffMaxMs, retryPauseMaxMs } = state.limits;
   state.quota = jobsInQueue(state);
-  // Without a job of ours in the queue, nothing would tell us that there is room again.
+  // With none of our jobs in the queue, no job's end will signal free room, so retry sooner.
   const longestMs = state.quota === 0 ? retryPauseMaxMs : fullBackoffMaxMs;
   const nextMs = nowMs + Math.min(fullBackoffMs * 2 ** state.quotaRefusals, longestMs);
   // Submissions that were under way together count as one attempt.

@@ -1,5 +1,10 @@
-// The state of the job-queue core for one group of identical jobs, and read-only queries on it. Each job is
-// tracked by a `Slot`.
+// The state of the job-queue core, which decides when to submit and cancel the jobs of one cluster, and
+// read-only queries on that state. Each job is tracked by a `Slot`.
+//
+// A detached run is a map that continues without the user's process. Its coordinator is the process that
+// runs the scheduler and sends the calls, often inside one of the jobs. A standby job waits in the queue to
+// take over when the coordinator's job ends. A supervisor process, if there is one, submits a job when none
+// is left.
 import type { SubmitObstacle } from "@acme/client";
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { isSuspended } from "./job-states.js";
@@ -37,7 +42,10 @@ export interface DetachedOptions {
   readonly previousJob?: string | undefined;
   /** Whether this cluster is responsible for the standby job, which waits for the coordinator's job to end. */
   keepsStandby: boolean;
-  /** Whether a rejection is final, because this machine may submit and no job of this size was ever accepted. */
+  /**
+   * Whether to give up if a submission is rejected. True if this machine is known to allow submissions and
+   * no job of this size was ever accepted, since the request itself must then be at fault.
+   */
   isRefusalFinal: boolean;
   endedCalls: number;
   /** The latest mark of any ended job. `lastEnd` describes how the most recent job ended. */
@@ -60,7 +68,7 @@ export interface Detached extends DetachedOptions {
 }
 
 export class ReconcileState {
-  /** Null unless its jobs belong to a detached run. */
+  /** Null unless the cluster's jobs belong to a detached run. */
   readonly detached: Detached | null;
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
@@ -113,7 +121,7 @@ export class ReconcileState {
   straysUntilMs = Number.NEGATIVE_INFINITY;
   /** Recent failures, oldest first. */
   failures: Failure[] = [];
-  /** Slots whose output has been asked for. */
+  /** The slots of failed jobs whose last output is being read. */
   tails = new Set<number>();
   /** Whether submissions have been given up until the next `scale()` or `adapt()`. */
   isBroken = false;

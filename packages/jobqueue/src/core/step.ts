@@ -1,7 +1,9 @@
-// The entry point of the job-queue core. A step applies a batch of events, compares the target with the
-// existing jobs, and puts the necessary commands and requests in the outbox.
+// The entry point of the job-queue core, the state machine that manages a cluster's jobs without doing I/O.
+// A step applies a batch of events, compares the target with the existing jobs, and puts the necessary
+// commands and requests in the outbox for the caller to carry out.
 //
-// - Every worker job has a slot, from before its submit command runs until the job has ended.
+// - Every worker job has a record, called a slot, from before its submit command runs until the job has
+//   ended.
 // - After an unanswered submission, nothing is submitted until the queue has been polled.
 // - Nothing is submitted while the cluster is closing or detaching.
 //
@@ -161,7 +163,7 @@ function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close)
   refuseAll(turn);
   for (const slot of state.slots.values()) {
     if (slot.phase === "cancelling") continue;
-    // Drain already draining jobs again, so that they stop waiting for a worker to take their results.
+    // Include jobs that are already draining, so that they stop waiting for a worker to take their results.
     if (drains && slot.workers.length > 0 && (slot.phase === "up" || slot.phase === "draining"))
       drain(turn, slot, "unwanted");
     else if (stopsWorkers && endsByItself(state, slot)) awaitExit(turn, slot);

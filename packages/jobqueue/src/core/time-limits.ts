@@ -39,7 +39,8 @@ function watchLimit(turn: Turn, slot: Slot, margin: number): void {
   const leads = leadsOf(turn, slot.limit?.ms ?? Number.POSITIVE_INFINITY, margin);
   const replaceAtMs = endMs - leads.replaceMs;
   slot.isNearLimit = nowMs >= replaceAtMs;
-  // An extension makes this false again, and the replacement is then cancelled as surplus.
+  // If the time limit is extended, `expiring` becomes false again and the replacement is cancelled as
+  // surplus.
   const expiring = slot.isDone || (slot.isNearLimit && !state.servesMap);
   if (expiring !== slot.expiring) turn.touched.add(slot.id);
   slot.expiring = expiring;
@@ -57,7 +58,7 @@ interface Leads {
   readonly replaceMs: number;
   /** How long before the time limit the workers are retired. */
   readonly drainMs: number;
-  /** How much earlier still they are retired, because a task started later could not finish. */
+  /** Extra lead time for retiring the workers, because a task started within it could not finish. */
   readonly taskMs: number;
 }
 

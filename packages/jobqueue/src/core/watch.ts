@@ -1,6 +1,6 @@
 // Moves each job through its phases, based on reports from the batch system and the scheduler. Also
 // enforces the deadlines for workers to connect, reconnect and retire, and for cancelled jobs to leave the
-// queue.
+// queue. A slot is our record of one job; see state.ts.
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
@@ -62,7 +62,10 @@ function overdue(turn: Turn, slot: Slot): void {
   }
 }
 
-/** Tasks in a job near its time limit, and the calls of a map, may run until the batch system ends the job. */
+/**
+ * Whether a draining job may run past its deadline, until the batch system ends it. This is allowed for a
+ * job near its time limit, and for a job that runs the calls of a map.
+ */
 function mayOverrun({ state }: Turn, slot: Slot): boolean {
   if (state.closing !== null || state.detaching !== null || slot.workers.length === 0) return false;
   return slot.leaving === "expired" || (state.servesMap && slot.leaving === "unwanted");
@@ -141,7 +144,7 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
 /** Keeps a previously valid request pending when a limit is lowered, just as a job array would stay pending. */
 function withPatience({ state }: Turn, status: JobStatus): JobStatus {
   if (state.wasPossible && isBlocked(status)) return { ...status, isHopeless: false };
-  // A pending job without a reason has not been examined yet.
+  // The batch system has not yet examined a pending job for which it gives no reason.
   const isExamined = status.state === "pending" ? status.reason !== "" : status.state === "running";
   state.wasPossible ||= isExamined && !status.isHopeless;
   return status;
@@ -185,7 +188,10 @@ export function vanished(turn: Turn, slot: Slot): void {
 /** Outcomes that are not the job's fault. */
 const innocent = new Set<BatchOutcome | "lost" | null>(["timeout", "preempted", "node-failed"]);
 
-/** Whether an ending is excused. A lost or out-of-memory job is a failure only if its workers never connected. */
+/**
+ * Whether a job's end does not count as a failure. A job that was lost or ran out of memory counts as
+ * failed only if its workers never connected.
+ */
 const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
   innocent.has(outcome) ||
   ((outcome === "lost" || outcome === "out-of-memory") &&

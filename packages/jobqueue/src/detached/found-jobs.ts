@@ -1,5 +1,6 @@
 // Pure functions that combine a detached run's job records with the queue listing, to find which jobs
-// belong to the run and what state they are in.
+// belong to the run and what state they are in. A detached run is a map that continues without the user's
+// process, driven by a coordinator process that another may succeed.
 import type { JobKeeper, RunJob } from "@acme/client";
 import {
   type AdoptedJob,

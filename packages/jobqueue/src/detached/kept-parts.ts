@@ -1,5 +1,6 @@
-// The cluster parts that are specific to a detached run. Instead of a watchdog, such a cluster keeps
-// records of its jobs, and adopts the jobs of earlier processes.
+// The cluster parts that are specific to a detached run, a map that continues without the user's process.
+// An ordinary cluster has a watchdog that cancels its jobs when that process dies. This cluster instead
+// records its jobs, so that the next coordinator (the process that drives the run) can adopt them.
 import type { JobKeeper, KeptCluster } from "@acme/client";
 import { shellQuote } from "@acme/runtime/text";
 import type { KeptParts } from "../cluster-parts.js";
@@ -25,7 +26,10 @@ export const noWatchdog: JobWatch = {
   takeOver: nothing,
 };
 
-/** A stub for a process that only submits jobs. Without a contact file, workers wait for the first coordinator. */
+/**
+ * A stub scheduler for a process that only submits jobs. It writes no contact file, so the workers wait
+ * until the first coordinator writes one.
+ */
 export const noScheduler = (): HeldScheduler => ({
   place: "elsewhere",
   address: "",

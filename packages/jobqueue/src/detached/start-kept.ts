@@ -1,5 +1,6 @@
-// Starts a cluster of a detached run. A new cluster submits its jobs and records its options. A coordinator
-// that takes over waits for its predecessor's workers to reconnect.
+// Starts a cluster of a detached run, a map that continues without the user's process. A new cluster
+// submits its jobs and records its options. If this process takes over the run from another, it waits for
+// the existing workers to reconnect.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeptCluster } from "@acme/client";
 import type { JobQueueOptions } from "../cluster-options.js";

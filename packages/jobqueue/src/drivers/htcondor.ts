@@ -146,7 +146,7 @@ function outputOf({ logDirectory }: ResolvedJob): string[] {
   ];
 }
 
-/** Stops HTCondor from restarting evicted jobs unless `requeue` is set, and from keeping jobs that it has held. */
+/** Returns lines that remove a started job once it is held, or once it is evicted unless `requeue` is set. */
 const fateOf = ({ requeue }: ResolvedJob): string[] => [
   `MY.AcmeRequeue = ${requeue ? "True" : "False"}`,
   "Requirements = MY.AcmeRequeue || NumJobStarts == 0",
@@ -170,7 +170,7 @@ const quoted = (text: string): string =>
 
 /** Parses `condor_q -better-analyze`, which lists how many slots meet each of the job's conditions. */
 function whyNever(stdout: string): string | null {
-  // Newer releases count slots, and those that would match once their present jobs have ended.
+  // Newer releases count slots instead of machines, and also report busy slots that would match once free.
   const summary =
     /Of (\d+) (?:slots on \d+ )?machines,\s+(\d+) (?:slots )?are rejected by your job's/;
   const [, machines, rejected] = summary.exec(stdout) ?? [];

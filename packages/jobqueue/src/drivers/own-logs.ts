@@ -7,7 +7,10 @@ import type { BatchDriver } from "./driver.js";
 /** Matches characters that are unsafe in some batch system. `$` is allowed, as PBS and Grid Engine expand it. */
 const usuallyMisread = /[^\p{L}\p{N}_./+@=~${}-]/u;
 
-/** Wraps a driver only if the folder needs it, because the batch system's own messages then miss the log. */
+/**
+ * Wraps a driver so that the job opens its own log. This is done only if the folder's name requires it,
+ * because the batch system's own messages are then missing from the log.
+ */
 export function withOwnLogs(driver: BatchDriver, folder: string | null): BatchDriver {
   if (folder === null || !(driver.misreadInPaths ?? usuallyMisread).test(folder)) return driver;
   const redirect = `exec >>${shellQuote(folder)}/"${driver.slotExpression}.out" 2>&1`;

@@ -266,7 +266,7 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const state = states[word] ?? "running";
   const isWaiting = state === "pending" || state === "held";
   const isKnown = state === "ended" && !forgotten.test(comment);
-  // Pending and forgotten elements show the exit status of their array, so ignore it.
+  // Pending elements, and ended ones without job history, show their array's exit status, so ignore it.
   const exit = isKnown ? (fields.get("exit_status") ?? fields.get("Exit_status")) : undefined;
   const code = exit === undefined ? null : Number(exit);
   return [

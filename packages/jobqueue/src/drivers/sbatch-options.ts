@@ -1,7 +1,7 @@
 // Reads and removes individual options in sbatch directives. A line may have several options, each with its
 // value after `=` or a space.
 
-/** sbatch refuses a script with two of these. */
+/** The options that request memory. sbatch rejects a script with more than one of them. */
 const memoryOptionNames = ["--mem", "--mem-per-cpu", "--mem-per-gpu"] as const;
 
 const optionPattern = (names: readonly string[]): RegExp =>
@@ -53,6 +53,6 @@ export function directedGpus(directives: readonly string[]): number | undefined 
   return request === undefined ? undefined : Number(/(?:^|:)(\d+)$/.exec(request)?.[1] ?? 1);
 }
 
-/** Whether directives request whole nodes. `--exclusive=user` and `=mcs` still share nodes among own jobs. */
+/** Whether directives request whole nodes. `--exclusive=user` and `=mcs` do not count: our jobs may share a node. */
 export const asksForWholeNodes = (directives: readonly string[]): boolean =>
   directives.some((line) => /(?:^|\s)--exclusive(?:=topo)?(?:\s|$)/.test(line));

@@ -119,7 +119,7 @@ const noMemory =
   "this site refuses memory options, so jobs get its default memory for their cores; " +
   "if calls need more, ask for more cores";
 
-/** Returns an error whose wording makes the caller submit fewer jobs at once, without calling the controller. */
+/** Returns an error that reads like a rejected array, so that the caller retries with fewer jobs per submission. */
 function oneAtATime(): CommandError {
   const why = "job arrays are not allowed";
   const failure = { exitCode: null, transient: false, isMissing: false };

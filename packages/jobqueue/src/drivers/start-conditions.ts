@@ -51,7 +51,7 @@ export function withoutStartConditions(
   return directives.flatMap((line) => {
     const rest = remove(line);
     if (rest === line) return line;
-    // Users may write the prefix too, such as `#SBATCH`.
+    // Drop the line if nothing is left but a prefix such as `#SBATCH`, which users may include.
     return /^(?:#\S+)?\s*$/.test(rest) ? [] : rest.trim();
   });
 }

@@ -106,7 +106,7 @@ export interface ResolvedJob {
   readonly walltime: string | null;
   readonly jobCpu: number | null;
   readonly jobMemory: string | null;
-  /** Requested on top of `memoryBytes`, unless `jobMemory` says what to request. */
+  /** Memory for the process that drives a detached run. It is added to `memoryBytes`, unless `jobMemory` is set. */
   readonly coordinatorBytes?: number | undefined;
   readonly allocatedCpus?: number | undefined;
   readonly resourceSpec: string | null;

@@ -142,7 +142,7 @@ function requested(find: Find) {
 
 const withAccounts: readonly BatchSystem[] = ["slurm", "pbs", "moab"];
 
-/** Resolves account and project. For `withAccounts`, `project` is an old name for `account` that sites still use. */
+/** Resolves account and project. On the systems in `withAccounts`, `project` is an old name for `account`. */
 function accounting(find: Find, { system, env = {} }: ResolveContext) {
   const account = optionalText(find("account"));
   const project = optionalText(find("project"));
@@ -218,7 +218,7 @@ function pythonOf({ name, value }: Found): ResolvedJob["python"] {
   };
 }
 
-/** The settings in the configuration that a map adds to, or that decide what it may add. */
+/** Returns the configured job settings that a map must take into account when it adds its own. */
 export function configuredJob(system: BatchSystem, config: Config) {
   const find = (name: keyof JobOptions): Found => lookUp(name, {}, { system, config });
   return {

@@ -56,7 +56,8 @@ async function start(role: SchedulerRole, directory: PassingCluster): Promise<Sc
   const { id, address, addresses, httpPort, httpHost } = scheduler;
   const about = { id, address, addresses, httpPort, httpHost, folder };
   try {
-    // Write to the cluster directory first, since processes read it as soon as they find the other file.
+    // Write the cluster directory's copy first, since processes read it as soon as they find the file at
+    // `path`.
     for (const file of [files.contact, path]) {
       writeContactFile(file, { ...about, ...identityOf(world) });
     }

@@ -21,7 +21,7 @@ export interface OwnDirectory extends ClusterDirectory {
   remove(): void;
 }
 
-/** Returns the detached run's cluster, if any. Its next coordinator starts a scheduler for the same workers. */
+/** Returns the details of the detached run that this cluster belongs to, or undefined for an ordinary cluster. */
 export const keptBy = ({ scheduler }: JobQueueOptions) =>
   scheduler !== undefined && "kept" in scheduler ? scheduler.kept : undefined;
 

@@ -60,7 +60,7 @@ export function schedulerJobOptions(workers: JobOptions, place: SchedulerInJob):
   };
 }
 
-/** Drops the workers' time limit, since the scheduler must outlive their jobs, and their `jobMemory`. */
+/** Removes the time limit and `jobMemory` inherited from the workers. The scheduler must outlive their jobs. */
 export function forScheduler(job: ResolvedJob, place: SchedulerInJob): ResolvedJob {
   const limit = place.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
   return { ...job, ...limit, jobMemory: place.jobMemory ?? null };

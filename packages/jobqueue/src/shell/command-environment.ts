@@ -16,7 +16,8 @@ const querySettings = {
 
 /**
  * Variables that users and sites set to configure SLURM's commands. All other SLURM variables are assumed
- * to describe a job. Those cannot be listed, because each release adds more.
+ * to describe a job. We list the settings and not the job variables, because each release adds job
+ * variables.
  */
 const slurmSettings = [
   ...["SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SLURM_SACK_*"],

@@ -1,4 +1,6 @@
-// The fixed timeouts and limits of the job-queue shell. Those of the core are in core/limits.ts.
+// The fixed timeouts and limits of the code that runs batch commands and talks to the scheduler. Limits for
+// decisions about jobs are in core/limits.ts. The watchdog is a process that cancels jobs if their client
+// dies.
 
 export const shellLimits = Object.freeze({
   /** Interval of the timer whose only purpose is to keep the process alive. */
@@ -24,7 +26,7 @@ export const shellLimits = Object.freeze({
   /** Interval between those queries while all workers are connected. */
   lookSteadyMs: 3_000,
   lookTimeoutMs: 10_000,
-  /** Delay before changed jobs are reported to the dashboard, and the maximum total and ended jobs per report. */
+  /** The delay before job changes are sent to the dashboard. The next two fields limit the size of a report. */
   jobReportMs: 1_000,
   jobsPerReport: 1_000,
   pastJobsPerReport: 20,

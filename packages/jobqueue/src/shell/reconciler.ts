@@ -1,5 +1,6 @@
-// The shell of the job-queue core. It turns the core's outbox into batch system commands and scheduler
-// requests, and their results into events.
+// Performs the I/O for the core, the state machine in ../core that decides which jobs to submit and cancel.
+// It turns the actions in the core's outbox into batch system commands and scheduler requests, and feeds
+// their results back as events.
 
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
@@ -160,8 +161,9 @@ export class Reconciler {
   }
 
   /**
-   * Sends the scheduler the jobs in which tasks may be running. It will not restart those tasks until a
-   * later report, so this is skipped for a scheduler that may outlive this process.
+   * Sends the scheduler the jobs in which tasks may be running. The scheduler does not restart those tasks
+   * until a later report releases them. So nothing is sent to a scheduler that may outlive this process,
+   * since that report might never come.
    */
   async tellRunning(started?: StartedTasks): Promise<void> {
     const { feed, hostsScheduler } = this.#options;
@@ -219,7 +221,7 @@ export class Reconciler {
     const { driver, job, commands, watchdog, kept } = this.#options;
     const { submission, count, isStandby } = jobs;
     const script = (isStandby && kept?.standbyScript) || this.#options.script();
-    // The command may be queued for a while, during which the run can end or get another coordinator.
+    // Check just before the command runs. While it was queued, the run may have ended or been taken over.
     const onStart = () => {
       kept?.keeper.exitIfDisplaced();
       if (kept?.keeper.maySubmit() === false) throw new ClusterClosedError("the run is ending");
@@ -266,7 +268,7 @@ export class Reconciler {
     try {
       left = await feed.retire(workers, { timeoutMs: withinMs, untaken });
     } catch (error) {
-      // The tasks of a job near its time limit may take longer than expected, as when it is extended.
+      // A timeout is normal for a job near its time limit, for example if the limit was extended.
       const level = untaken === "wait" ? "info" : "warn";
       onLog({ level, text: `workers were not retired: ${(error as Error).message}` });
     }

@@ -42,8 +42,8 @@ const tooMany = [
   /job with more than \d+ tasks/i,
 ];
 
-// SLURM's message mentions the "job submit limit" for size and time limits too, but names the real limit
-// first.
+// Matches a limit on size or time. SLURM's message then also says "job submit limit", but fewer jobs would
+// not help.
 const otherLimit = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
 
 /** Returns whether the same request might succeed with fewer jobs. */

@@ -25,7 +25,7 @@ export interface Charge {
   readonly qos: string | undefined;
 }
 
-/** The columns before `MaxWall` in both formats, in this order. Associations have no limit per user. */
+/** The scope of each limit column before `MaxWall` in the two formats below. Associations lack the last column. */
 const scopes = ["per job", "per node", "for all its jobs together", "per user"] as const;
 const limitColumns = "MaxTRES,MaxTRESPerNode,GrpTRES";
 

@@ -1,12 +1,12 @@
-// Limits on what a map requests from a batch system by default. Command and retry limits are in the shell
-// and the core.
+// Limits on what a map requests from a batch system by default. Limits for commands and retries are in
+// shell/limits.ts and core/limits.ts.
 
 export const siteLimits = Object.freeze({
   /** The default maximum number of workers. It may be exceeded to fill the last node. */
   workersUnasked: 100,
-  /** The time that is added to the `--time` of a batch script, during which further calls may start in its job. */
+  /** Extra time added to the `--time` of a user's batch script, so that a job can start more than one call. */
   scriptExtraMs: 600_000,
-  /** The most jobs that a batch script has in the queue, which is SLURM's default size limit for arrays. */
+  /** The maximum number of queued jobs for a user's batch script. It matches SLURM's default array size limit. */
   scriptJobs: 1_000,
   /** The default maximum number of whole nodes, however few calls fit on each. */
   nodesUnasked: 10,

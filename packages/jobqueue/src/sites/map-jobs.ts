@@ -17,7 +17,7 @@ const waitMs = 60_000;
 
 export function workersFor({ workers, calls, script }: ProvideOptions): number | undefined {
   if (calls === undefined) return workers;
-  // Like an array, a batch script queues a job for each call.
+  // A user's batch script gets one job per call, as it would in a job array.
   if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));
   return workers ?? Math.max(1, Math.min(calls, siteLimits.workersUnasked));
 }

@@ -10,7 +10,7 @@ import type { Partition } from "./partitions.js";
 
 export const mib = 1024 ** 2;
 
-/** The user's own request for the memory of a call, without what its worker needs. */
+/** The memory that the user requested for one call, excluding the worker's own overhead. */
 export interface CallMemory {
   readonly memoryMib: number;
   /** Formats option names in advice for the user's interface: code or command line. */

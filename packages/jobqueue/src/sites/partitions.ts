@@ -21,7 +21,7 @@ export interface Partition {
   readonly defaultTimeMs?: number | undefined;
   readonly maxTimeMs?: number | undefined;
   readonly qos: string | null;
-  /** Memory of its largest node; null: unknown. */
+  /** The memory of the partition's largest node, or null if unknown. */
   readonly nodeMemoryMib: number | null;
   /** Cores of that node. */
   readonly nodeCpus: number | null;

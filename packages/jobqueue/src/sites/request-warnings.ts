@@ -19,7 +19,7 @@ export function requestWarnings(setup: Setup, job: AskedJob, limits: PartitionLi
   const perCoreMib = memoryPerCoreLimit(limits) ?? Infinity;
   // SLURM adds cores until the memory per core is within its limit.
   const cores = Math.max(job.cores, Math.ceil((job.memoryMib ?? 0) / perCoreMib));
-  // The margin counts only where acme has added the cores itself.
+  // The memory safety margin applies only if acme, rather than SLURM, added the extra cores.
   const marginMib = job.cores > (setup.coresPerWorker ?? 1) ? setup.cushionMib : 0;
   return [
     addedCoreWarning(setup, { ...job, cores }, perCoreMib, marginMib),

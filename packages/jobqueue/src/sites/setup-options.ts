@@ -177,7 +177,8 @@ const all = [...setupOnly, ...Object.keys(clusterOnly), ...Object.keys(jobSettin
 const known = all.filter((name) => !instead.has(name));
 
 /**
- * Rejects an unknown option. Suggests the right name if the user wrote ACME's or a cluster's.
+ * Rejects an unknown option. Suggests the right name if the user wrote the name that Python's ACME or the
+ * cluster classes use.
  *
  * @throws JobOptionError
  */

@@ -26,8 +26,8 @@ interface Filling {
 }
 
 /**
- * Chooses the number of nodes and of workers per node. The latter does not depend on the number of calls,
- * so a process that adopts the jobs of a half-finished run arrives at the same figure.
+ * Chooses the number of nodes and of workers per node. The workers per node do not depend on the number of
+ * calls, so a process that adopts the jobs of a half-finished run arrives at the same figure.
  *
  * @param nodes - their `memoryMib` must be the memory available to workers
  * @returns undefined if no node fits a worker

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from "commander";
 import type { EmrFlags } from "./emr/flags.js";
 import type { SparkPackFlags } from "./pack/archive.js";
 
-/** The newest EMR release whose contents AWS's release guide lists, with Spark 3.5.6. */
+/** The newest EMR release documented in AWS's release guide. It includes Spark 3.5.6. */
 const newestRelease = "emr-7.13.0";
 
 const print = (text: string): void => void process.stdout.write(text);

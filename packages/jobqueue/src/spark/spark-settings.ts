@@ -47,7 +47,7 @@ export function sparkSettings(
     ...(typeof options.memory === "undefined" ? {} : memorySettings(job, master)),
     ...(master.startsWith("yarn") ? virtualMemorySettings(job, options, given) : {}),
     ...(job.gpus === 0 ? {} : gpuSettings(job.gpus)),
-    // Spark must not retry tasks, since only our core knows whether a lost worker is still needed.
+    // Spark must not retry tasks, since only acme knows whether a lost worker is still needed.
     "spark.task.maxFailures": "1",
     // Spark rejects `maxFailures` 1 if failing executors are excluded. Spark 4 has three switches for that.
     "spark.excludeOnFailure.enabled": "false",
@@ -92,8 +92,9 @@ const reservedMib = { java: 2_300, python: 600, nannyAndWorker: 2_000, thread: 6
 const usualOverheadMib = (heapMib: number): number => Math.max(384, Math.floor(heapMib / 10));
 
 /**
- * By default YARN kills a container whose virtual memory exceeds 2.1 times its size, which Java and node
- * do before they compute anything. Containers are made large enough, unless their overhead was given.
+ * Enlarges YARN containers, unless their memory overhead was set explicitly. By default YARN kills a
+ * container whose virtual memory exceeds 2.1 times its size, and Java and Node reserve that much just by
+ * starting.
  */
 function virtualMemorySettings(job: ResolvedJob, options: SparkOptions, given: SparkSettings) {
   const {
