@@ -87,7 +87,7 @@ export const hasSharedInode = (path: string, device: number): boolean =>
   fileSystemOf(path, device).hasHostInodes !== true;
 
 /**
- * The attributes of a file as this host last saw them. Enough for files that are never rewritten.
+ * Returns a file's attributes, possibly from this host's cache. Use it for files that are never rewritten.
  *
  * @returns undefined if there is no such file
  */
@@ -221,7 +221,7 @@ export function entriesIn(folder: string): FolderEntry[] {
   } catch (error) {
     unlessGone(error);
   }
-  // Either the folder is gone, or only an entry whose type Node had to look up.
+  // Either the folder is gone, or an entry vanished while Node looked up its type. Retry entry by entry.
   return namesInSync(folder).flatMap((name) => {
     const found = entryAt(join(folder, name));
     return found === undefined ? [] : Object.assign(found, { name });

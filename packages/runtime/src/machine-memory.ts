@@ -20,7 +20,10 @@ export function machineMemoryBytes(root = "/"): number {
   return Math.min(...limits.filter((bytes) => bytes > 0));
 }
 
-/** Yields the limits of this cgroup and its ancestors. Node reads only the first, but SLURM limits an ancestor. */
+/**
+ * Yields the memory limits of this process's cgroup and its ancestors. Node reads only the process's own
+ * cgroup, but SLURM sets its limit on an ancestor.
+ */
 function* cgroupLimits(root: string): Generator<number> {
   const groups = read(join(root, "proc/self/cgroup"));
   const v1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1];

@@ -18,7 +18,7 @@ let answer: boolean | undefined;
  * ```
  */
 export function isUnderNohup({ guess = false } = {}): boolean {
-  // `nohup` redirects output from a terminal. A pipe does not count, as its reader usually exits with the
+  // `nohup` redirects terminal output to a file. A pipe is no evidence: its reader usually exits with the
   // terminal.
   const writesToFile = () => !fstatSync(2).isFIFO() && !fstatSync(2).isSocket();
   answer ??= !isatty(1) && !isatty(2) && ((guess ? undefined : wasIgnored()) ?? writesToFile());
@@ -29,8 +29,9 @@ export function isUnderNohup({ guess = false } = {}): boolean {
 const [flagsAt, restorer] = [136, 0x04000000];
 
 /**
- * Whether SIGHUP was ignored at startup. Node resets only ignored signals, and libc marks every action that
- * it sets with `SA_RESTORER`.
+ * Whether SIGHUP was ignored when the process started. At startup, Node resets only the signals that were
+ * ignored, and libc adds `SA_RESTORER` to every action that it sets. So that flag shows that Node reset
+ * SIGHUP.
  *
  * @returns undefined if this cannot be determined
  */
@@ -45,8 +46,8 @@ function wasIgnored(): boolean | undefined {
       return (action.readInt32LE(flagsAt) & restorer) !== 0;
     };
     const { SIGHUP, SIGPIPE, SIGALRM } = constants.signals;
-    // Sanity check: Node always sets SIGPIPE, and a set SIGALRM means that a library has handled all
-    // signals.
+    // Check that the flag can be trusted. SIGPIPE must have it, since Node always sets that signal. SIGALRM
+    // must not, since that would mean that a library has set all signals.
     return wasSet(SIGPIPE) && !wasSet(SIGALRM) ? wasSet(SIGHUP) : undefined;
   } catch {
     // The package is optional.

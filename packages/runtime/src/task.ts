@@ -1,5 +1,6 @@
 // Provides the current task and map call. Both are stored on the global object under registered symbols, so
-// that every copy and version of this package finds them. The keys must never change.
+// that every copy and version of this package finds them. The keys must never change. An executor is the
+// thread or process in which a worker runs tasks.
 import { AsyncLocalStorage } from "node:async_hooks";
 
 /** A cluster's address, and the credentials with which its tasks can connect. */
@@ -8,7 +9,7 @@ export interface ClusterAccess {
   readonly security?: { readonly [pem in "ca" | "cert" | "key"]?: string | undefined } | undefined;
 }
 
-/** The interface that an executor provides to a running task. In an MPI team, the optional members are absent. */
+/** The interface that an executor provides to a running task. Tasks run on MPI ranks lack the optional members. */
 export interface RunningTask {
   readonly key: string;
   /** Empty if the worker has no address yet. */

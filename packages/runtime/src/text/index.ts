@@ -1,4 +1,5 @@
-// Pure helpers for text, which cores and the dashboard may import too.
+// Text helpers without I/O, which the pure state machines (`core/` folders) and the dashboard may also
+// import.
 export { inputText, isNumberText, roundedText, withoutFormula } from "./cells.js";
 export {
   barText,

@@ -24,7 +24,7 @@ export type Wording = string | ((spell: Spelling) => string);
 /** Flags by option name. The first two belong to `command()` and to batch clusters, the others to maps. */
 const flags: Record<string, string> = { exitCodes: "--exit-codes", jobExtra: "--job-option" };
 
-/** Python's spelling by flag. Listed here are the flags that a message shows with a value in Python. */
+/** The Python spelling of each flag. The entries written out here are those that need more than the keyword. */
 const keywords: Record<string, string> = {
   "--accept-new-code": "accept_new_code=True",
   "--allocation": "allocation=True",

@@ -1,4 +1,5 @@
-// Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
+// Helpers for lists, objects and arrays. They do no I/O, so the pure state machines (`core/` folders) and
+// the dashboard may also import them.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
 export { compareKeys, numberIn, type SortKey, sortKeyOf } from "./cell-order.js";
 export {
