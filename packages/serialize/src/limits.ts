@@ -10,9 +10,9 @@ export const serializeLimits = {
   inlineDepth: 200,
   /** The largest document, excluding buffers, whose objects are optimized after decoding; see fast-layout.ts. */
   laidOutBytes: 256 * 1024,
-  /** The most items that the layout optimization visits in total. */
+  /** The maximum number of items that fast-layout.ts visits in one value. */
   laidOutItems: 1_000,
-  /** The most items that it visits per array. Objects with more fields are treated as dictionaries and skipped. */
+  /** The maximum number of items that fast-layout.ts visits per array. Objects with more fields are skipped. */
   laidOutFields: 128,
   /** Arrays up to this length are checked for named properties key by key. */
   inspectedArrayLength: 1000,
@@ -20,7 +20,7 @@ export const serializeLimits = {
   captureWarnBytes: 1024 * 1024,
   /** Captured data beyond this is refused. */
   captureMaxBytes: 64 * 1024 * 1024,
-  /** A variable with a smaller share of the captured data is not named in these messages. */
+  /** Messages about size name a variable only if it accounts for at least this share of the captured data. */
   captureNamedShare: 0.02,
   /** The most functions that one function may capture. An instance of a whole library exceeds this. */
   capturedFunctions: 10_000,
@@ -28,7 +28,10 @@ export const serializeLimits = {
   snapshotFunctions: 1_000,
   /** The number of cached packings of functions without captures. */
   packedCode: 1000,
-  /** A function is examined on this many sends, then once per `examinedMs` if its variables cannot change. */
+  /**
+   * A function is inspected on each of its first `fullExaminations` sends. After that, it is inspected only
+   * once per `examinedMs`, provided that its captured variables cannot be reassigned.
+   */
   fullExaminations: 8,
   examinedMs: 1000,
   /** Functions kept loaded per process, least recently used dropped first. */
@@ -55,6 +58,6 @@ export const serializeLimits = {
   aggregateErrors: 100,
   /** The maximum length of the text that replaces an unserializable error property. */
   errorTextLength: 2000,
-  /** Columns of padding in front of a by-value source, so that stacks keep their columns. */
+  /** The maximum indentation added to a function's source, so that stack traces show its original columns. */
   paddedColumns: 2000,
 } as const;

@@ -1,5 +1,6 @@
-// Decodes a task's call from its template and its own values. The function is cached between tasks, but
-// shared arguments are decoded for each task, because tasks may modify their inputs.
+// Decodes a task's call from a template (the function and arguments that all tasks of a map share) and a
+// row of items (the task's own values). The function is cached between tasks, but shared arguments are
+// decoded for each task, because tasks may modify their inputs.
 import { serializeLimits } from "../limits.js";
 import { decodeValue, keptBytes, loadFunction, withFutures } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";

@@ -106,7 +106,7 @@ function joined(
   classes: SentClasses,
   stored?: StoredModules,
 ): EncodedTemplate {
-  // These go in the header, because the arguments' document is decoded for every task.
+  // Put these in the header, which is decoded once, whereas the arguments are decoded for every task.
   const extra = [
     shared.sources,
     classes,
@@ -185,8 +185,8 @@ export function encodeItems(
 }
 
 /**
- * Encodes the currently registered classes. They are sent with every template, so that tasks can return
- * instances wherever those came from.
+ * Encodes the currently registered classes. They are sent with every template, so that a task can return an
+ * instance even if it received none.
  */
 async function encodeClasses(): Promise<SentClasses> {
   const sent = await Promise.all(registeredClasses().map(encodeClass));

@@ -22,7 +22,7 @@ import {
 } from "../values/object-kinds.js";
 import { hasNamedProperties } from "../values/plain.js";
 
-/** Marks an immutable handle that keeps a remote resource alive. It is not copied, since a copy would not do that. */
+/** Marks an immutable handle that keeps a remote resource alive. The snapshot holds the original, not a copy. */
 const handleKey = Symbol.for("acme.handle");
 
 /** Tracks how much of a buffer has been copied for its views. */
@@ -70,7 +70,8 @@ export class Snapshot {
   take<T>(value: T): T {
     let taken = this.#takeAll(value);
     if (taken !== undefined) return taken.copy as T;
-    // The functions capture a whole library. Retry in a mode that detects it and leaves it out.
+    // Too many functions were reached, probably through a library instance. Retry without copying such
+    // instances.
     void findingLarge(async () => {
       taken = this.#takeAll(value);
     });

@@ -1,6 +1,6 @@
-// Resolves each free variable of a function to an import record, its current value, nothing (for standard
-// globals), or an error. A variable that functions assign is sent in a small holder object, so that they
-// still share it.
+// Decides how to send each free variable of a function: as an import, as its current value, or not at all
+// (for standard globals). Any other variable causes an error. A variable that functions assign is sent in a
+// small holder object, so that the functions still share it in the receiving process.
 import { getOrInsert } from "@acme/runtime/values";
 import { globalNames, moduleNames } from "../inspect/builtins.js";
 import { type FunctionScope, valueIn } from "../inspect/inspector.js";
@@ -175,7 +175,8 @@ function isConstantIn(
   return isVariable && program !== undefined && !assignedAnywhere(program).has(name);
 }
 
-// Older engines show a variable that is not initialised yet as undefined.
+// Whether a declaration must have produced a value. Older engines show an uninitialised variable as
+// undefined.
 function mustHaveValue(binding: Declaration | undefined, isConstant: boolean): boolean {
   if (binding?.kind === "class") return true;
   if (binding === undefined || binding.kind === "var" || !isConstant) return false;
@@ -250,7 +251,10 @@ interface Holder {
 
 const holders = new WeakMap<object, Map<string, Holder[]>>();
 
-/** Returns the holder object for a variable. All functions in a document that share the variable get the same one. */
+/**
+ * Returns the holder object for a variable. Functions that are serialized together and share it get the
+ * same holder.
+ */
 export function sharedHolder(document: object, variable: SharedVariable, value: unknown): object {
   const { script, declared, name, user } = variable;
   const known = getOrInsert(holders, document, () => new Map<string, Holder[]>());
@@ -303,11 +307,11 @@ function assignedIn(program: AnyNode): AssignedNames {
 export const assignedAnywhere = (program: AnyNode): ReadonlySet<string> =>
   assignedIn(program).anywhere;
 
-/** Names of a script that functions assign although they do not declare them. */
+/** Returns the variables of a script that are assigned inside a function but declared outside that function. */
 export const assignedByFunctions = (program: AnyNode): ReadonlySet<string> =>
   assignedIn(program).byFunctions;
 
-/** `inside` are the nodes from the innermost function down to this one. */
+/** Collects the names assigned within `node`. `inside` lists its ancestors, starting at the innermost function. */
 function collectAssigned(node: AnyNode, inside: readonly AnyNode[], found: AssignedNames): void {
   const begins = isFunction(node);
   if (begins && isSetter(node)) return;

@@ -1,6 +1,7 @@
-// Defines function descriptions and caches them, because a program may send one function thousands of
-// times. A description is cached only if the source proves that the captured variables are never
-// reassigned. The contents of captured objects may still change, and are read on every send.
+// Defines and caches function descriptions, which say how a function is serialized. A program may send one
+// function thousands of times. A description is cached only if the source proves that the captured
+// variables are never reassigned. The contents of captured objects may still change, and are read on every
+// send.
 import { getOrInsert } from "@acme/runtime/values";
 import type { BuiltinReference } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
@@ -81,7 +82,7 @@ export class Sendings {
     };
   }
 
-  /** Returns the module search in progress, so that a synchronous loop does not start a search for each call. */
+  /** Returns the pending search of the module's exports, so that a synchronous loop does not start one per call. */
   search(): Promise<unknown> | undefined {
     return this.#isOften ? this.#search : undefined;
   }

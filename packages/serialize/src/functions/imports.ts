@@ -133,7 +133,7 @@ function literalCall(kind: ModuleCall["kind"], source: AnyNode): ModuleCall | un
 
 const require = createRequire(import.meta.url);
 
-/** The reference of a function; undefined when no importable module exports it. */
+/** Returns the module and export path by which a function can be imported, or undefined if there is none. */
 export function findReference(
   target: object,
   located: LocatedFunction,
@@ -165,8 +165,9 @@ export function findReference(
 }
 
 /**
- * False for a closure that merely sits in an exported table or variable at this moment: importing
- * the module elsewhere would not put it there. A closure held by an exported constant is fine.
+ * Whether importing the module in another process would yield this function at the same export path. That
+ * holds for a closure in an exported constant, but not for one stored in an exported table or variable at
+ * run time.
  */
 function staysExported(path: readonly string[], located: LocatedFunction): boolean {
   if (!located.around.some((node, at) => isFunction(node) && !isWrapper(located.around, at))) {

@@ -1,5 +1,5 @@
-// Packs a task function into the same document format as a value, with a hash that identifies it.
-// write-functions.ts writes the entries for the functions.
+// Serializes ("packs") a task function in the same format as a value (see values/document.ts), with a hash
+// that identifies it. write-functions.ts writes the entries for the functions.
 import { isAcmeError } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
 import { codePlace, functionName } from "../inspect/inspector.js";
@@ -70,8 +70,8 @@ export async function packFunction(
 }
 
 /**
- * Packs a function, and returns the parts needed for its report. It avoids yielding where possible, because
- * captured values could change, and so that a synchronous loop finds the cached result.
+ * Packs a function, and also returns the parts that `explainFunction` reports. It stays synchronous where
+ * possible: captured values could change during an await, and the next call in a loop would miss the cache.
  */
 async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts> {
   refuseUncallable(fn);
@@ -185,10 +185,7 @@ function ofSameCode(fn: object): Earlier | undefined {
   return code === undefined ? undefined : ofCode.get(code);
 }
 
-/**
- * Returns the key for `ofCode`, which includes the possibly computed name. Closures marked by `task()` get
- * no key.
- */
+/** Returns the key for `ofCode`: the function's location and name. Undefined for a closure marked by `task()`. */
 function codeOf(fn: object): string | undefined {
   if (taskChoice(fn) !== undefined) return undefined;
   const place = codePlace(fn);

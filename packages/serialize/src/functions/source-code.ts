@@ -185,8 +185,8 @@ function outsideOf(
   return replacements.filter(({ start }) => start <= range.start || start >= range.end);
 }
 
-// Applies replacements from the end, so that offsets stay valid. For the same reason, a replacement is
-// applied before whitespace that is inserted at its start.
+// Applies replacements from the end of the text backwards, so that the remaining offsets stay valid. If a
+// replacement and an insertion start at the same offset, the replacement is applied first.
 function replaced(text: string, offset: number, replacements: readonly Replacement[]): string {
   let result = text;
   const ordered = [...replacements].sort((a, b) => b.start - a.start || b.end - a.end);

@@ -1,6 +1,7 @@
 // Writes a table entry for each function that the encoder has found. Encoding their captured values may
 // find more functions, so this repeats until none is pending. It also records the versions of the needed
-// modules, so that the receiver can detect a mismatch.
+// modules, so that the receiver can detect a mismatch. A "document" is one serialized value, and its
+// "table" holds its functions and shared objects; see values/document.ts.
 import { isObjectPrototype } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";

@@ -207,7 +207,7 @@ TextDecoderStream TextEncoder TextEncoderStream TransformStream TransformStreamD
 URLPattern URLSearchParams WebSocket WritableStream WritableStreamDefaultController
 WritableStreamDefaultWriter`;
 
-/** Names a function may use without anything being shipped for them. */
+/** The standard globals, which exist in every process and so are never sent with a function. */
 export const globalNames: ReadonlySet<string> = new Set(`${language} ${node}`.split(/\s+/));
 
 /** Names that the module wrapper of CommonJS provides, and that the worker provides again. */

@@ -73,7 +73,7 @@ export function locateFunction(
   };
 }
 
-// V8's position is inside the text: at the parameters, or at the class keyword.
+// Returns where a function's text starts. V8's `offset` may point inside the text, at the parameter list.
 function textStart(source: string, text: string, offset: number): number {
   const start = source.lastIndexOf(text, offset);
   return start >= 0 && start + text.length > offset ? start : offset;

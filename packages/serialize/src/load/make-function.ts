@@ -1,5 +1,5 @@
-// Rebuilds functions and classes from a document's table entries. This is synchronous: decode-value.ts
-// loads the needed modules first.
+// Rebuilds functions and classes from their serialized entries (see values/document.ts for the format).
+// This is synchronous: decode-value.ts loads the needed modules first.
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { getOrInsert, totalBytes } from "@acme/runtime/values";
@@ -46,7 +46,8 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
   }
 }
 
-// A CommonJS module imported as a namespace may show its exports under `default` alone.
+// Returns the function that a reference names. An imported CommonJS module may have it only under
+// `default`.
 function exported(record: ReferenceRecord): unknown {
   const module = definingModule(record);
   const value = follow(module, record.path) ?? follow(module, ["default", ...record.path]);

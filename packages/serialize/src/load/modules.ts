@@ -76,7 +76,10 @@ export async function loadModule(use: ModuleUse, parentUrl: string): Promise<voi
   namespaces.set(moduleKey(use, parentUrl), withInterop(module, interop));
 }
 
-/** If the program's file is missing on this host, resolves packages from acme's location, as archives require. */
+/**
+ * Returns the URL from which to resolve imports. If the program's file is missing on this host, as when a
+ * worker runs from an archive, acme's own location is used.
+ */
 function placeToImportFrom(parentUrl: string): string {
   const here = urlHere(parentUrl);
   const path = filePath(here);

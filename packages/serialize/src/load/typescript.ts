@@ -18,12 +18,12 @@ const wasStartedWithTsx = tsxIn([...process.execArgv, ...nodeOptions]) !== "abse
 /** Whether this thread loads modules with tsx, in which case the workers that run its calls must too. */
 export const usesTsx = (): boolean => wasStartedWithTsx || available;
 
-/** A call has come from a thread that {@link usesTsx}. */
+/** Records that a call has arrived from a thread that uses tsx. */
 export function noteTsxSender(): void {
   sendersUseTsx = true;
 }
 
-/** True while tsx is to be registered before a module of a user is loaded. */
+/** Whether a sender uses tsx, but this thread has yet to register it. */
 export const lagsBehindSenders = (): boolean => sendersUseTsx && !available;
 
 /**

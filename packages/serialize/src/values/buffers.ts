@@ -1,6 +1,6 @@
-// Lays out a document's buffers as segments, and reads them back. Overlapping views of one ArrayBuffer keep
-// sharing memory, and only viewed bytes are sent. Large segments become frames that alias the user's
-// memory.
+// Serializes the buffers of a value as segments (contiguous byte ranges), and reads them back. Overlapping
+// views of one ArrayBuffer keep sharing memory, and only viewed bytes are sent. Large segments become
+// separate frames that refer to the user's memory without copying it.
 import { addTo } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { badDocument } from "./document.js";
@@ -73,8 +73,9 @@ function overlapping(ranges: Range[]): Group[] {
   return groups;
 }
 
-// A Float64Array must start at a multiple of 8; if a byte view opens the group at an odd place,
-// the group starts a few bytes earlier so that every view stays aligned on the other side.
+// Moves the start of a group of overlapping views back if necessary, so that all stay aligned in the
+// receiver. For example, a Float64Array needs an offset divisible by 8, but the group may start with a byte
+// view at offset 3.
 function align(group: Group): void {
   const fits = ({ start, itemBytes }: Range) => (start - group.start) % itemBytes === 0;
   if (!group.ranges.every(fits)) group.start -= group.start % alignment;

@@ -1,6 +1,6 @@
 // Decodes a value document. Plain arrays and objects are completed in place. Shared values are first
 // created empty and filled in later, which resolves cycles. The caller supplies the code that rebuilds
-// functions.
+// functions. See document.ts for the format: its nodes, its table and its segments.
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
 import { SegmentReader } from "./buffers.js";

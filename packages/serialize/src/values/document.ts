@@ -1,6 +1,11 @@
-// The vocabulary of the value document: what each special node means.
-// A document is plain msgpack. `[0, value]` holds data that msgpack keeps exactly; in
-// `[1, root, table, functions, segments]` every special node is `[mark, tag, ...fields]`.
+// Defines the serialized form of a value, called a document. It is plain msgpack, in one of two shapes:
+//
+// - `[0, value]` holds data that msgpack represents exactly.
+// - `[1, root, table, functions, segments]` holds anything else; see `GraphDocument`. A value that msgpack
+//   lacks is written as a special node, `[mark, tag, ...fields]`.
+//
+// The comment on each tag lists its fields. A "bag" is an object's encoded own properties, and a "segment"
+// is a range of buffer bytes.
 import { createHash } from "node:crypto";
 import { createRequire } from "node:module";
 import { isAcmeError } from "@acme/protocol";

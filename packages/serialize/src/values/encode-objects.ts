@@ -1,5 +1,6 @@
 // Encodes objects other than plain arrays and objects: dates, collections, buffers, errors and class
-// instances. Rejects objects that are tied to this process.
+// instances. Rejects objects that are tied to this process. Each object becomes a node of the format in
+// document.ts.
 import { types } from "node:util";
 import {
   type BuiltinReference,
@@ -246,8 +247,8 @@ function encodeInstance(encoder: ValueWalk, visit: Visit): void {
 }
 
 /**
- * Writes to the slot of `visit` what gives the value its prototype: its class, or, for objects
- * made by Object.create, the prototype object itself.
+ * Encodes the value's class into the slot of `visit`. For an object made by `Object.create`, encodes the
+ * prototype object instead.
  */
 function writePrototype(encoder: ValueWalk, visit: Visit): void {
   const prototype = Object.getPrototypeOf(visit.value) as object;

@@ -1,6 +1,7 @@
 // Walks an object graph and encodes it as a value document. Data and captured values use the same walk, so
 // identity and cycles are preserved across both. The walk is synchronous, and leaves functions pending for
-// the caller to describe.
+// the caller to describe. See document.ts for the format, including the table of shared objects and
+// functions.
 import { types } from "node:util";
 import { builtinReference } from "../inspect/builtins.js";
 import { serializeLimits } from "../limits.js";

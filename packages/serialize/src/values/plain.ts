@@ -80,8 +80,8 @@ export function isOrdinaryKey(key: string): boolean {
 /** Whether a dense array has non-index properties, as a regex match does. */
 export function hasNamedProperties(array: readonly unknown[]): boolean {
   if (array.length > serializeLimits.inspectedArrayLength) {
-    // inspect asks V8 for the non-index keys alone: microseconds, where Object.keys takes 0.1 us
-    // an item. Should its text ever change, the exact check below still decides.
+    // `inspect` lists only the non-index keys, in microseconds, whereas `Object.keys` takes 0.1 µs per
+    // item. If its output format ever changes, this falls through to the exact check below.
     const text = inspect(array, { maxArrayLength: 0, depth: 0, compact: true, colors: false });
     if (text === `[ ... ${array.length} more items ]`) return false;
   }
