@@ -264,7 +264,7 @@ export function visibleGpus(count: number, environment: Surroundings["environmen
   return given ?? Array.from({ length: count }, (_, index) => String(index));
 }
 
-/** Each GPU is announced once, as a resource of the first worker that has it. */
+/** Divides GPUs among workers. A shared GPU counts as a resource only of its first worker, so it is counted once. */
 export function shareGpus(devices: readonly string[], nworkers: number) {
   const announced = new Set<string>();
   return dealDevices(devices, nworkers).map((share) => {

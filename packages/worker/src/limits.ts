@@ -1,5 +1,6 @@
-// The limits and timings of the worker core, executors, shell, nanny and doctor. Defaults match Dask's
-// where it has them. User-configurable settings are in shell/worker-options.ts.
+// The limits and timings of the worker's core (state machine), executors (threads and processes that run
+// tasks), shell (I/O), nanny and `doctor` command. Defaults match Dask's where it has them.
+// User-configurable settings are in shell/worker-options.ts.
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
@@ -23,7 +24,7 @@ export const workerLimits = Object.freeze({
   prefetchNextMs: 100,
   /** The most tasks that a slot prefetches. */
   prefetchCount: 256,
-  /** The lower limit for tasks with inputs, because their inputs cannot be spilled meanwhile. */
+  /** Replaces `prefetchCount` for tasks with inputs, since the inputs of a queued task cannot be spilled. */
   prefetchCountWithInputs: 64,
   /** The limit on the expected result size of a slot's queue. These results arrive even if the worker pauses. */
   prefetchBytes: 4 * MiB,
@@ -153,7 +154,7 @@ export const execLimits = Object.freeze({
   yieldMs: 10,
   /** The executor may delay reporting results if its next task is expected to take less than this. */
   quickMs: 0.2,
-  /** The longest such delay. */
+  /** The longest time for which an executor delays reporting results before such a quick task. */
   ringLaterMs: 1,
   /** Before a task shorter than this, results may wait until the executor yields or reaches its last task. */
   shortMs,
@@ -178,9 +179,15 @@ export const execLimits = Object.freeze({
   garbageFraction: 0.05,
   /** The largest fraction of time spent on forced collections. */
   collectShare: 0.25,
-  /** The higher fraction allowed after a large result, so that the next call need not have room for two. */
+  /**
+   * Replaces `collectShare` after a large result, so that the result is freed before the next call creates
+   * its own.
+   */
   resultCollectShare: 0.5,
-  /** Above this fraction of the limit, collect whenever `garbageFraction` of the limit has been turned over. */
+  /**
+   * Above this fraction of the memory limit, collections are not throttled. One runs whenever the bytes
+   * received and released add up to `garbageFraction` of the limit.
+   */
   urgentFraction: workerLimits.pauseFraction,
   /** The profiler's sampling interval, as in Dask. */
   sampleMs: 10,
@@ -302,7 +309,10 @@ export const doctorLimits = Object.freeze({
   openFilesLeast: 256,
   spaceGib: 1,
   certificateDays: 7,
-  /** The clock skew that causes a warning. `skewMaxMs` fails, as certificates are backdated by only an hour. */
+  /**
+   * A clock skew above `skewMs` is a warning. Above `skewMaxMs` it is a failure, because certificates are
+   * backdated by only an hour.
+   */
   skewMs: 60_000,
   skewMaxMs: 3_600_000,
   connectMs: 5_000,

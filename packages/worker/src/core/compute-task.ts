@@ -32,7 +32,7 @@ export function computeTask(core: Core, message: ComputeTask): void {
       sendFinished(core, task, undefined);
       return;
     case "long-running":
-      // A scheduler that takes over the run does not yet know that it has seceded.
+      // Report again that the task has seceded, since a replacement scheduler would not know.
       sendSeceded(core, task, null);
       return;
     case "flight":

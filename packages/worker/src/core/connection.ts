@@ -1,5 +1,5 @@
 // Manages the worker's relationship with the scheduler: registration, heartbeats, status, lost connections
-// and shutdown. The shell opens the actual connections.
+// and shutdown. The connections themselves are opened in shell/scheduler-link.ts.
 import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
@@ -251,7 +251,7 @@ export function leaveNow(core: Core, message: string): void {
 /** Handles the scheduler's `close`, which is for either this worker or the whole cluster. */
 export function closeRequested(core: Core, reason: string): void {
   const { state } = core;
-  // The scheduler confirms our leaving without waiting for tasks. Stay briefly, so that clients get their
+  // The scheduler confirms our leaving even if tasks are still running. Stay briefly to report their
   // outcomes.
   if (reason === "left" && state.leaveAtMs !== null && state.executions.size > 0) {
     state.mayGo = true;

@@ -1,5 +1,7 @@
-// The events that change a worker's state, produced by the shell, the executors and the store. The core
-// tracks only the sizes of stored values. Corresponds to the stimuli of Dask's worker state machine.
+// The events that change a worker's state. They are the input of the core (the worker's state machine), and
+// come from the shell (its I/O code), the executors (threads and processes that run tasks) and the value
+// store. The core tracks only the sizes of stored values. Corresponds to the stimuli of Dask's worker state
+// machine.
 import type {
   Death,
   Pickled,
@@ -101,7 +103,7 @@ export type WorkerEvent =
   | { type: "executor-ready"; slot: SlotNumber }
   /** The slot is temporarily unusable. Each of its executions gets an `executed` event. */
   | { type: "executor-lost"; slot: SlotNumber }
-  /** `arrived` (bytes per key) may lack keys that the peer no longer has. */
+  /** A fetch ended. `arrived` has the size of each received value, and omits keys that the peer no longer has. */
   | {
       type: "fetched";
       fetchId: FetchId;

@@ -1,5 +1,5 @@
-// Handles the end of an execution, depending on whether the task is still wanted. Reports to the scheduler
-// carry the run id of its latest request.
+// Handles the end of an execution (one attempt to run a task), depending on whether the task is still
+// wanted. Reports carry the run id from the scheduler's latest request for the task.
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForOthers } from "./only-python.js";

@@ -1,5 +1,5 @@
-// The worker core's interface for the shell and the simulator. The executors and the store import event and
-// outbox types directly.
+// The exports of the worker core, a state machine without I/O, for the code in ../shell and for the
+// simulator. The executors and the store import the types of events and instructions directly.
 
 export { exitCodes, type WorkerLimits, workerLimits } from "../limits.js";
 export type { WorkerEvent } from "./events.js";

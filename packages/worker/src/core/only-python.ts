@@ -39,8 +39,8 @@ export function holdForOthers(core: Core, task: Task): boolean {
 
 /**
  * Reschedules held tasks that were not stolen in time. Dask's scheduler would pick the least busy worker,
- * probably this one again. So the worker reports itself as paused until other JavaScript workers have had
- * time to return the task too.
+ * probably this one again, so this worker reports itself as paused. The task may go to another JavaScript
+ * worker next, so the pause lasts long enough for that worker to return it too.
  */
 export function giveBackForPython(core: Core): void {
   const { state, nowMs, stimulusId: stimulus_id } = core;
@@ -71,6 +71,6 @@ export function pythonDueMs(core: Core): number {
 const heldTasks = ({ state }: Core): Iterable<Task> =>
   state.constrained.get(pythonConstraint)?.values() ?? [];
 
-/** Infinity for tasks in the same heap that really requested the resource, and are not being held. */
+/** Returns when a task's hold ends. Infinity for a task that is not held, but requested `LANG-py` itself. */
 const heldUntilMs = ({ computation }: Task): number =>
   computation?.heldUntilMs ?? Number.POSITIVE_INFINITY;

@@ -1,5 +1,6 @@
-// The output of a step of the worker core. The shell executes `store` and then `exec`, each in order, and
-// empties the outbox after every step. Corresponds to the instructions of Dask's worker state machine.
+// The instructions that one step of the worker's state machine (the core) produces for its I/O code (the
+// shell). The shell executes `store` and then `exec`, each in order, and empties the outbox after every
+// step. Corresponds to the instructions of Dask's worker state machine.
 import type {
   NativeRunSpec,
   Pickled,
@@ -67,7 +68,7 @@ export interface FetchInstruction {
 
 export interface Reply {
   requestId: RequestId;
-  /** A wire value. */
+  /** The reply's content, as it is sent to the peer. */
   reply: unknown;
 }
 
@@ -113,7 +114,10 @@ export class Outbox {
   reconnect = false;
   /** Requests a garbage collection, because process memory is above the spill threshold. */
   collectGarbage = false;
-  /** If set, why the process must restart. It exits without notice, so the scheduler suspects its running tasks. */
+  /**
+   * If set, why the process must restart. It exits as if it had crashed, so its running tasks count as
+   * suspicious.
+   */
   stuck: string | null = null;
   log: LogEntry[] = [];
   /** The time by which `step` must be called again, or null if no timer is needed. */

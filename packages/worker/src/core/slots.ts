@@ -1,5 +1,6 @@
-// Assigns ready tasks to slots, once per step. Each slot prefetches a limited amount of work of known
-// duration. Other tasks stay in the heaps, where they can be stolen. Prefetched tasks are retracted if they
+// Assigns ready tasks to slots. A worker has `nthreads` slots, each of which runs one task at a time. A
+// slot also queues ("prefetches") a limited amount of work of known duration. Other tasks stay in the
+// worker's priority heaps, where they can be stolen. Prefetched tasks are taken back ("retracted") if they
 // could start sooner in another slot, or if the worker pauses.
 import type { WireKey } from "@acme/protocol";
 import type { SlotNumber } from "./events.js";
@@ -141,7 +142,10 @@ export function useResources({ state }: Core, { computation }: Execution, share:
   }
 }
 
-/** Returns null if the duration is unknown or the task needs its slot to itself. Nothing is queued behind it then. */
+/**
+ * Returns a task's expected duration, or null if it is unknown or the task needs its slot to itself. With
+ * null, no other task is queued behind this one.
+ */
 const expectedMsOf = ({ executor, slots, template }: Computation): number | null =>
   executor === "process" || slots > 1 ? null : (template?.durationMs ?? null);
 

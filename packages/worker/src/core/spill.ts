@@ -79,9 +79,9 @@ export function planSpills(core: Core): void {
   }
 }
 
-// Whether the last write failed and memory is over its target. A retry in progress may fail too, and the
-// headroom below the pause limit is needed to read results back. Without stored values this is false,
-// because no write could ever end the pause.
+// Whether the worker must pause because the last spill failed and memory is over its target. This holds
+// even during a retry, which may fail too: the remaining memory is needed to read spilled results back. It
+// is false if no values are in memory, because no successful write could then end the pause.
 const isStuck = (core: Core): boolean =>
   core.state.spillBlockedUntilMs > 0 && core.state.memoryBytes > 0 && isOver(core);
 

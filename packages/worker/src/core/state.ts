@@ -1,5 +1,6 @@
-// The state of the worker core, and the context passed around during a step. Code outside the core reads it
-// through view.ts. Corresponds to WorkerState in Dask's worker state machine.
+// The state of the worker core (the worker's state machine, which does no I/O), and the context passed
+// around during a step, in which the core handles one batch of events. Other code reads the state through
+// view.ts. Corresponds to WorkerState in Dask's worker state machine.
 import {
   ownKey,
   type TaskKey,
@@ -50,7 +51,7 @@ export interface SlotState {
   executions: Execution[];
   /** Sum of the expected durations of `executions`. */
   plannedMs: number;
-  /** The multi-slot execution that occupies this slot while running in another. */
+  /** The execution that has reserved this slot because it needs several. It runs in another slot. */
   lentTo: Execution | null;
 }
 
@@ -116,7 +117,10 @@ export class WorkerState {
   readonly servings = new Map<RequestId, Serving>();
   outgoingBytes = 0;
   readonly gathers = new Map<RequestId, Gather>();
-  /** Replies to `update_data`, delayed while spilling lags because each reply makes the peer send more. */
+  /**
+   * Replies to `update_data`. They are held back while spilling is behind, since a reply makes the peer
+   * send more.
+   */
   readonly receipts = new Map<RequestId, object>();
 
   /** Values that arrived while disconnected, which a registration in flight may not list. */

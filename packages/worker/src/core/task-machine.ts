@@ -293,7 +293,7 @@ export function wantInput(core: Core, task: Task): void {
   }
 }
 
-/** Registers a template from the scheduler, or cancels its pending removal. */
+/** Registers a template (a function that many tasks share) from the scheduler, or cancels its pending removal. */
 export function learnTemplate(core: Core, id: string, name: string, body: Serialized): void {
   const known = core.state.templates.get(id);
   if (known !== undefined) {

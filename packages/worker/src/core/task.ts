@@ -56,8 +56,9 @@ export interface Execution {
   /** Whether `cancel` was sent. If so, any result is discarded. */
   aborted: boolean;
   /**
-   * `asked` means that `retract` was sent. `claimed` means that the execution had already started, even if
-   * the executions before it have not been reported as ended.
+   * The state of an attempt to take the execution back from its executor: `asked` while we await the
+   * answer, and `claimed` if it had already started. That answer can arrive before earlier executions are
+   * reported as ended.
    */
   retraction: "asked" | "claimed" | null;
   /** Steal requests to answer once it is known whether the execution started. */

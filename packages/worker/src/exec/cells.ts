@@ -1,7 +1,10 @@
-// The startup data, signals and shared memory between the control thread and an executor thread. Each
-// execution has a cell with its state and, if small, its result. As a result, an execution is either
-// claimed or retracted but never both, results can be read while a long task blocks the thread, and a crash
-// can be attributed to the running execution.
+// The startup data, signals and shared memory between the worker's control thread and an executor thread,
+// which runs tasks. Each execution of a task has a "cell": a block of shared memory with its state and, if
+// small, its result. Cells ensure that:
+//
+// - An execution is either started by the executor or taken back by the control thread, but never both.
+// - Results can be read while a long task blocks the executor.
+// - A crash can be attributed to the running execution.
 import { assert } from "@acme/protocol";
 import type { ExecLimits } from "../limits.js";
 import { type Result, valueForms } from "./messages.js";
@@ -37,7 +40,7 @@ export const cellState = Object.freeze({
 
 const headBytes = 64;
 const wordBytes = 4;
-/** Field offsets in a cell, in 32-bit words up to `call`, in doubles for the times, and in bytes for `name`. */
+/** Field offsets in a cell. The first three are in 32-bit words, the times in doubles, and `name` in bytes. */
 const at = Object.freeze({
   frameBytes: 1,
   nameLength: 2,

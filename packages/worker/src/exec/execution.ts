@@ -1,5 +1,5 @@
-// The executors' record of an execution, and the conversion of executor reports and crashes to outcomes for
-// the core.
+// The record of an execution: one attempt to run a task in an executor (a thread or child process). Also
+// converts executors' reports and crashes to outcomes for the core, the worker's state machine.
 import { AcmeError, type Death, encodePlainError, keySplit, Serialized } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, SlotNumber } from "../core/events.js";
 import type { ExecuteInstruction } from "../core/outbox.js";
@@ -21,11 +21,11 @@ export interface Execution {
   readonly gpus?: readonly string[] | undefined;
   /** Null for a Python client's task, whose function is described in `frames`. */
   readonly template: KnownTemplate | null;
-  /** The arguments of the call, then its large buffers; or the header and frames of a run spec. */
+  /** The call's encoded arguments, then their large buffers. For a Python client's task, its serialized run spec. */
   readonly frames: readonly Uint8Array[];
   /** The input values, read when the instruction arrived, so that the store can drop or spill them afterwards. */
   readonly inputs: readonly StoredValue[];
-  /** The execution's cell in its executor, or -1 if it has none. */
+  /** The index of the execution's block of shared memory (see cells.ts), or -1 if it has none. */
   cell: number;
   cancelled: boolean;
 }

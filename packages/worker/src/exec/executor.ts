@@ -1,6 +1,8 @@
-// The base class of thread and process executors. It sends executions in batches, collects results from
-// cells and reports, retracts executions, and reports their outcomes if the executor dies. The slot decides
-// what to run and when to replace the executor.
+// The base class of executors, the threads and child processes that run tasks. It sends executions
+// (attempts to run a task) in batches, collects results from messages and from shared memory ("cells", see
+// cells.ts), takes back unstarted executions, and reports their outcomes if the executor dies. The owning
+// slot (slot.ts) decides what to run and when to replace the executor. "Kept processes" are child processes
+// that tasks leave running for later tasks.
 
 import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";

@@ -1,9 +1,10 @@
-// Manages a worker's executors, where all user code runs. It applies the core's instructions to the slots,
-// holds results until the store takes them, and emits events.
+// Manages a worker's executors, the threads and child processes in which all user code runs. It applies the
+// instructions of the core (the worker's state machine), holds results until the store takes them, and
+// emits events.
 //
-// The shell creates one `Executors` and queues its events. After each step, it applies `out.store` and then
-// passes `out.exec` to `apply`. It must call `takeResult` once for each `ok` outcome, even if the result is
-// discarded.
+// The worker creates one `Executors` and queues its events. After each step of the core, the worker applies
+// `out.store` and then passes `out.exec` to `apply`. It must call `takeResult` once for each `ok` outcome,
+// even if the result is discarded.
 import { availableParallelism } from "node:os";
 import {
   assert,

@@ -47,7 +47,7 @@ export function payloadOf({ form, frames }: FormedValue): Serialized | Pickled {
     : new Serialized(header, payload);
 }
 
-/** A short, worker-local alias for a template id, starting at 1. */
+/** A short, worker-local number for a template (a function that many tasks share), starting at 1. */
 export type TemplateNumber = number;
 /** The template number of a task from a Python client. */
 export const noTemplate = 0;
@@ -71,7 +71,7 @@ export interface RunCommand {
   readonly inputs: readonly number[];
   /** The GPUs reserved for the run. */
   readonly gpus?: readonly string[];
-  /** The row of the call, then its large buffers; or the header and frames of a run spec. */
+  /** The call's encoded arguments, then their large buffers. For a Python client's task, its serialized run spec. */
   readonly frames: readonly Uint8Array[];
 }
 

@@ -1,5 +1,5 @@
-// A slot runs its executions one at a time, in order, in its thread or a child process. It replaces an
-// executor that dies, is killed, or is taken over by a seceding task.
+// A worker has `nthreads` slots. Each runs its tasks one at a time, in order, in an executor: its thread or
+// a child process. The slot replaces an executor that dies, is killed, or is taken over by a seceding task.
 import type { SlotNumber } from "../core/events.js";
 import type { Execution, ExecutorExit } from "./execution.js";
 import type { ExecContext, Executor, ExecutorOwner } from "./executor.js";

@@ -1,5 +1,6 @@
-// An executor in a worker thread. It starts the thread with its cells and heap limit, relays batches, and
-// explains why the thread exited. Unlike a thread in Dask's pool, it can be killed.
+// Runs tasks in a worker thread. It starts the thread with its heap limit and its shared memory for results
+// ("cells", see cells.ts), relays batches of messages, and explains why the thread exited. Unlike a thread
+// in Dask's pool, this thread can be killed.
 import type { Worker } from "node:worker_threads";
 import { bell, Cells, collect, type ThreadData } from "./cells.js";
 import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";

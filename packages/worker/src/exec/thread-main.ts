@@ -1,5 +1,5 @@
-// The entry point of an executor thread, which connects the task runner to the message port and the shared
-// cells.
+// The entry point of a thread that runs tasks. It connects the task runner to the message port and to the
+// "cells", the shared memory that holds each task's state and result (see cells.ts).
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";

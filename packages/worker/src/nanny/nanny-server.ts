@@ -1,5 +1,5 @@
-// The nanny's shell, which manages the worker process, serves requests and runs timers. Decisions are made
-// in core/nanny.ts.
+// The nanny's I/O: it manages the worker process, serves requests and runs timers. Decisions are made by
+// the state machine in core/nanny.ts.
 import type { ChildProcess } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import {

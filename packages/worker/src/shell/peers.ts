@@ -1,5 +1,5 @@
 // Serves requests from peers, the scheduler and clients, and fetches values from other workers. Read-only
-// requests are answered directly, and the rest go through the core.
+// requests are answered directly, and the rest go through the core, the worker's state machine.
 import type { ParkedReplies, RpcContext, RpcHandler, RpcPool, RpcReply } from "@acme/comm";
 import {
   isAcmeError,

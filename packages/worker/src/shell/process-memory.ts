@@ -8,7 +8,10 @@ import { totalmem } from "node:os";
 import { GarbageWatch, residentBytes } from "../exec/garbage.js";
 import { mallocLimits } from "../limits.js";
 
-/** Marks the malloc variables that acme set, not the user: `threshold`, or `both` with GLIBC_TUNABLES. */
+/**
+ * A variable that records which malloc settings came from acme rather than the user: `threshold` for the
+ * trim threshold alone, or `both` for that and GLIBC_TUNABLES.
+ */
 const ourMark = "ACME_MALLOC_DEFAULT";
 
 /**

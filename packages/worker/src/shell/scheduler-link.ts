@@ -1,5 +1,6 @@
 // The worker's connection to the scheduler. It registers, streams messages, and reconnects until it is
-// closed. Connections are numbered, and the core decides how to react to a loss.
+// closed. Connections are numbered, and the core (the worker's state machine) decides how to react to a
+// loss.
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Connection, connect, type OnLog, type Security, Stream } from "@acme/comm";
 import {
@@ -60,7 +61,7 @@ export class SchedulerLink {
   #stream: Stream | undefined;
   #link = 0;
   #address = "";
-  /** Whether the scheduler has sent columnar messages, which shows that it reads them. Older releases do not. */
+  /** Whether the scheduler has sent batches in columnar form, and so can also read them. Older releases cannot. */
   #hasColumns = false;
 
   constructor(options: SchedulerLinkOptions) {

@@ -47,7 +47,7 @@ export interface WorkerServerOptions {
 /** From the nanny to its child. */
 export type ToWorkerProcess =
   | { type: "start"; options: Omit<WorkerServerOptions, "scheduler"> }
-  /** The scheduler's address, sent separately so that both can start in parallel. */
+  /** The scheduler's address, sent separately so that worker and scheduler can start in parallel. */
   | { type: "scheduler"; address: string }
   /** Asks the worker to leave. SIGTERM is not used, because the worker treats it as a signal to the whole job. */
   | { type: "leave" }

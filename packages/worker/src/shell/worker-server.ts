@@ -1,5 +1,6 @@
-// The worker's shell. It connects the core to the executors, the store, the scheduler and peers, by posting
-// events and carrying out each outbox. Signals and process exit are left to the caller.
+// Runs a worker. It connects the core (the worker's state machine) to the executors that run tasks, the
+// store, the scheduler and peers. It posts their events to the core, and carries out the instructions in
+// the core's outbox. Signals and process exit are left to the caller.
 import { randomUUID } from "node:crypto";
 import {
   type CommLogEntry,

@@ -1,5 +1,6 @@
-// Holds a worker's serialized values in memory and on disk, following the core's instructions in order. New
-// values are staged under the id of their source until a `keep` instruction stores them.
+// Holds a worker's serialized values in memory and on disk, following the instructions of the worker's
+// state machine in order. New values are staged under the id of the fetch or request that brought them,
+// until a `keep` instruction stores them.
 import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
 import type { StoreInstruction, ValueSource } from "../core/outbox.js";

@@ -1,5 +1,6 @@
 // Runs tasks sequentially inside an executor thread or process. This is where user code is called, and it
-// implements the `RunningTask` interface for that code.
+// implements the `RunningTask` interface for that code. A "cell" is the shared memory through which the
+// worker's control thread sees a task's state and result; see ../cells.ts.
 
 import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
@@ -40,7 +41,7 @@ export interface RunnerPort {
   claim(cell: number): boolean;
   /** Whether the control thread has cancelled the execution. */
   isCancelled(cell: number): boolean;
-  /** Publishes the index of the current map call. Only threads implement this, where it is free. */
+  /** Publishes the index of the current map call. Only threads implement this, since they need no message for it. */
   beginCall?(cell: number, index: number): void;
   /** Reports that a task has released this many bytes. */
   dropped?(bytes: number): void;
@@ -199,7 +200,8 @@ export class TaskRunner {
         report = await this.#call(execution);
       } catch (error) {
         report = this.#threw(execution, error);
-        // A map counts the interruptions of its calls itself.
+        // A map's task has already detected this interruption, and counts it, so do not reschedule the task
+        // here.
         isReported = isAcmeError(error, "CALL_INTERRUPTED");
       }
       const signal = isReported || execution.ended ? undefined : this.#interruption(execution);

@@ -173,8 +173,8 @@ function memoryMeasured(core: NannyCore, treeBytes: number, largest?: Descendant
       limitBytes,
     });
   }
-  // Use SIGKILL, because the scheduler does not suspect the tasks of a worker that exits cleanly. The task
-  // that exhausts memory would then be retried on one worker after another.
+  // Use SIGKILL, so that the scheduler counts the running tasks as suspicious. After a clean exit it would
+  // not, and the task that exhausts memory would be retried on one worker after another.
   state.child = "stopping";
   core.out.signals.push("SIGKILL");
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
