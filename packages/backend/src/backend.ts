@@ -65,7 +65,7 @@ export class Backend {
     this.#seed = this.#own?.seed ?? randomInt(seeds);
   }
 
-  /** @internal Serializes only the size, so that a sampler that holds a backend can be sent to workers. */
+  /** @internal Serializes only the size, so that a user's object that holds a backend can be sent to workers. */
   [Symbol.for("acme.settings")](): readonly unknown[] {
     return [{ size: this.#size }];
   }
@@ -126,7 +126,8 @@ export class Backend {
     const seed = seedOfMap(this.#seed, this.#maps++);
     const { client, ranks, verbose = false } = this.#parts;
     const called = this.#called(model) as (item: unknown) => unknown;
-    // Snapshot the captured variables now. The items may be results that are not computed yet.
+    // Plan the run now, to snapshot the captured variables. Items that come from another map may not be
+    // computed yet, so they are read lazily.
     const planned = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
       client,
       output: "memory",

@@ -1,5 +1,6 @@
-// Values that are stored once per worker. A handle is serialized as just its name, and looks up its value
-// locally, both in the main program and in an executor.
+// Values that are stored once per worker. A `BroadcastValue` is a handle that is serialized as just its
+// name. It looks up its value locally, both in the main program and in an executor (the part of a worker
+// that runs user code).
 import { isAcmeError } from "@acme/protocol";
 import { BroadcastLostError } from "./errors.js";
 
@@ -74,7 +75,7 @@ export async function receive(name: string): Promise<void> {
   }
 }
 
-/** Drops the cached values of a backend that are not in `names`, because it has deleted them. */
+/** Drops the cached values that a backend has deleted. `names` lists the values that still exist. */
 export function letGoOfOthers(backend: string, names: readonly string[]): void {
   const kept = new Set(names);
   for (const name of received.keys()) {

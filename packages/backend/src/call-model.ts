@@ -1,6 +1,6 @@
-// Runs one call of a model in an executor. It fetches the broadcast values first, and preserves the class
-// of a thrown error. The function is sent by reference, so that executors do not load the rest of this
-// package.
+// Runs one call of a model (a function passed to `Backend.map()`) on a worker. `callModel` fetches the
+// broadcast values first, and preserves the class of a thrown error. Workers import this module directly,
+// so that they do not load the rest of the package.
 import { getTaskContext, type TaskContext } from "@acme/client/task-context";
 import { isAcmeError } from "@acme/protocol";
 import { decodeValue, encodeValue } from "@acme/serialize";
@@ -39,8 +39,8 @@ export async function callModel(job: ModelJob, item: unknown): Promise<unknown> 
     const packed = await encodeValue(result, { isResult: true }).catch(() => undefined);
     if (packed === undefined) throw error;
     if (context.comm.size === 1) return result;
-    // Throw, so that the other team members learn of the failure, but attach a serialized copy of the
-    // error.
+    // Several MPI ranks run this call together. Throw, so that the other ranks learn of the failure, and
+    // attach a serialized copy of the error to preserve its class.
     if (error instanceof Error && Object.isExtensible(error)) {
       Object.assign(error, { [thrownField]: packed.frames });
     }

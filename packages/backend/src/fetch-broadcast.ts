@@ -1,4 +1,5 @@
-// Fetches a broadcast value from a worker into an executor. Loaded only if a value was broadcast.
+// Fetches a broadcast value into an executor, the part of a worker that runs user code. This module is
+// loaded only if a value was broadcast.
 
 import { RpcPool } from "@acme/comm";
 import { isAcmeError, Serialized, taskKey, type WireMap, wireKey } from "@acme/protocol";

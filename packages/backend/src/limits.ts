@@ -9,7 +9,7 @@ export const backendLimits = Object.freeze({
   nextWorkerMs: 10_000,
   /** Interval between checks for the file through which ranks find rank 0. */
   lookMs: 100,
-  /** How long to wait for the scheduler named in that file, which may be left over from an earlier run. */
+  /** How long to wait for the scheduler in rank 0's contact file, which may be left over from an earlier run. */
   aliveMs: 2_000,
   /** A rank exits this long after losing its scheduler. */
   lostMs: 3_000,

@@ -20,7 +20,7 @@ export class ParallelData<T> {
     this.parallelism = parallelism;
   }
 
-  /** @internal Omits the items from serialization, so that a sampler that holds lists can be sent to workers. */
+  /** @internal Serializes no items, so that a user's object that holds such lists can be sent to workers. */
   [Symbol.for("acme.settings")](): readonly unknown[] {
     return [];
   }

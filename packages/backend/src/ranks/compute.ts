@@ -95,7 +95,10 @@ function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
   return code === schedulerLost ? 0 : (code ?? 1);
 }
 
-/** Runs this rank as a member of an MPI team. Never returns: the process exits when its team ends. */
+/**
+ * Runs this rank in a team, a group of ranks that run each call together. Never returns: the process exits
+ * when its team ends.
+ */
 export async function computeTogether(
   meeting: Meeting,
   launcher: Launcher,

@@ -28,7 +28,8 @@ export async function openRanks(
   const models = (size - 1) / ranks;
   if (models < 1 || !Number.isInteger(models)) throw new WorldSizeError(size, ranks);
   if (isOpened) {
-    // Other ranks get here only through concurrent `openBackend()` calls, and must keep serving the first.
+    // Ranks other than 0 get here only if `openBackend()` is called concurrently. Throwing could end a rank
+    // that still works for the first backend, so wait forever instead.
     if (rank > 0) await new Promise<never>(() => {});
     throw new RanksInUseError();
   }
@@ -65,7 +66,7 @@ function endWithLauncher(): void {
   setInterval(look, backendLimits.parentMs).unref();
 }
 
-/** Runs this rank as a worker or team member, and returns its exit code. */
+/** Runs calls on this rank, alone or together with other ranks, and returns the rank's exit code. */
 async function computing(
   meeting: Meeting,
   launcher: Launcher,

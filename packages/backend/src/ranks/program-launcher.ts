@@ -30,7 +30,10 @@ export function launcherOfProgram(env: Environment): Launcher | null {
   return launcher.size === 1 || (launcher.rank === 0 && isInteractive(env)) ? null : launcher;
 }
 
-/** `srun --mpi=pmi2` sets the variables of Hydra too, except for the local rank. */
+/**
+ * Returns whether `srun` is the launcher. `srun --mpi=pmi2` sets the same variables as MPICH's launcher,
+ * except for `MPI_LOCALRANKID`.
+ */
 const isOfSrun = ({ kind, size }: Launcher, env: Environment): boolean =>
   kind !== "openmpi" && env.MPI_LOCALRANKID === undefined && env.SLURM_STEP_NUM_TASKS === `${size}`;
 

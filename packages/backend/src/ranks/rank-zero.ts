@@ -65,7 +65,10 @@ export async function startRankZero(
   return { schedulerAddress: own, security, unref: () => scheduler.unref(), everybody, close };
 }
 
-/** Initializes MPI in rank 0 if teams use it. Every rank has to join, even though rank 0 is in no team. */
+/**
+ * Initializes MPI in rank 0 if calls run on several ranks. Rank 0 runs no calls, but MPI requires every
+ * rank to take part in initialization.
+ */
 async function bystanderOf(launcher: Launcher, { processPerModel = 1 }: RankOptions) {
   if (processPerModel === 1) return undefined;
   const { NonMember } = await import("@acme/mpi/world");
