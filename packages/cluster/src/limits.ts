@@ -6,11 +6,11 @@ export const clusterLimits = Object.freeze({
   leaveGraceMs: 30_000,
   /** Additional time after `leaveGraceMs` before the nanny kills the worker. */
   leaveExtraMs: 3_000,
-  /** The longest that the last workers of a new cluster delay their start until another worker is ready. */
+  /** A new cluster starts its last workers when the first worker is ready, or at the latest after this long. */
   firstWorkerMs: 1_000,
-  /** Attempts to start a worker that never registers. They take only 2 to 3 s, because the user is waiting. */
+  /** Attempts to start a worker that never registers. Kept low (2 to 3 s in total), because the user is waiting. */
   firstStarts: 5,
-  /** Delay before a cluster writes its directory entry, so that writing does not slow down its start. */
+  /** Delay before a cluster registers itself in the user's cluster directory, to keep its start fast. */
   announceAfterMs: 300,
   /** How long workers have to exit when the whole cluster closes. */
   closeGraceMs: 500,

@@ -266,7 +266,7 @@ export class LocalCluster implements Cluster {
     return scaling;
   }
 
-  /** @internal While no tasks are submitted, workers on standby use next to no CPU time. */
+  /** @internal Turns standby on or off. Workers on standby use almost no CPU time until tasks are submitted. */
   setStandby(isOn: boolean): void {
     for (const nanny of this.#nannies) nanny.setStandby(isOn);
   }
