@@ -80,7 +80,10 @@ class Attempt {
     this.signal = signal ? AbortSignal.any([signal, this.#late.signal]) : this.#late.signal;
   }
 
-  /** Records why an attempt failed, and throws after an abort or timeout. An abort keeps the earlier error. */
+  /**
+   * Records why an attempt failed, and throws if connecting was aborted or timed out. In that case the
+   * error of the previous attempt is kept, because it is more informative.
+   */
   failed(error: unknown): void {
     if (!this.signal.aborted || this.#lastError === undefined) this.#lastError = error;
     if (this.signal.aborted) throw this.failure();
@@ -107,7 +110,10 @@ class Attempt {
     return this.#security !== undefined && ownValidity(this.#security) !== undefined;
   }
 
-  /** Describes a failure. A reset may mean a rejected certificate, since Node's servers just disconnect then. */
+  /**
+   * Describes a failure. A reset may mean that our certificate was rejected, because Node's TLS servers
+   * reject a certificate by disconnecting.
+   */
   #explain(cause: unknown): string {
     const hungUp = (cause as { code?: unknown }).code === "ECONNRESET";
     return hungUp && this.#security !== undefined ? explainHangUp(this.#security) : explain(cause);
@@ -140,7 +146,8 @@ async function tryOnce(
   signal.throwIfAborted();
   const { handshakeTimeoutMs: timeoutMs } = { ...commLimits, ...options.limits };
   const startMs = performance.now();
-  // Use half the timeout: if the listener was stalled, its timer may count from before the stall.
+  // Guesses whether the listener's handshake timeout caused a disconnect. Half the timeout is enough,
+  // because a stalled listener's timer may count from before the stall and so fire early.
   const isSlow = () => performance.now() - startMs >= timeoutMs / 2;
   const transport = await openTransport(parsed, options, signal).catch((error) => {
     throw /^(ECONNRESET|EPIPE)$/.test(error?.code) && isSlow() ? new SlowHandshake(error) : error;

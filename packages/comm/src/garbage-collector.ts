@@ -7,7 +7,10 @@ import { runInNewContext } from "node:vm";
 export type GarbageCollector = (options?: { readonly type: "major" | "minor" }) => void;
 
 let collector: GarbageCollector | undefined;
-/** V8 flags are shared by all threads. Retries are needed because another thread may clear the flag first. */
+/**
+ * Attempts to get the collector. V8 flags are shared by all threads, so another thread may clear
+ * `--expose-gc` just after this thread has set it.
+ */
 const triesMax = 1_000;
 
 /**

@@ -120,7 +120,10 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
   };
 }
 
-/** Returns the TCP socket under a TLS socket, which is all that error events provide. `_parent` is undocumented. */
+/**
+ * Returns the TCP socket under a TLS socket, using Node's undocumented `_parent`. Error events provide only
+ * the TLS socket.
+ */
 const acceptedOf = (socket: TLSSocket): Socket =>
   (socket as { readonly _parent?: Socket })._parent ?? socket;
 

@@ -1,5 +1,6 @@
-// Joins already encoded messages into one array message, for which msgpack needs only an array header in
-// front. Placeholders refer to payload frames by position, so only one part of a batch may have payloads.
+// Joins already encoded messages into one array message, by putting a msgpack array header in front. A
+// message refers to its payload frames by index, and joining two lists of frames would shift the indexes.
+// So only one message or array in a batch may have payloads.
 import { assert } from "@acme/protocol";
 
 /** A new batch is started when the current one would exceed this size. */

@@ -1,5 +1,6 @@
-// Tracks requests that are waiting for a core's reply, as promises indexed by request id. Shells need this
-// because a core replies in a later turn of the event loop.
+// Tracks pending requests as promises, by request id. The scheduler and the worker each have a "core" (a
+// state machine without I/O) and a "shell" that does its I/O. The shell passes a request to the core, and
+// waits here because the core replies in a later turn of the event loop.
 import { AcmeError, type PythonException } from "@acme/protocol";
 
 /** The id of a pending request. */
@@ -47,7 +48,7 @@ export class ParkedReplies {
     return new Promise((resolve, reject) => this.#waiting.set(requestId, { resolve, reject }));
   }
 
-  /** Like `wait`, but calls back synchronously when the core replies, before the messages of that step are sent. */
+  /** Like `wait`, but calls back synchronously, before the core's other outgoing messages are sent. */
   onReply(requestId: RequestId, answered: Waiting): void {
     this.#waiting.set(requestId, answered);
   }

@@ -78,8 +78,8 @@ export class RpcPool {
       if (options.stallMs !== undefined) deadline.watch(connection, options.stallMs);
       const reply = await exchange(connection, frames, wantsReply);
       if (options.acknowledge && connection.isOpen && hasStatusOk(reply)) connection.send("OK");
-      // End the deadline first: once freed, the connection may be reused, or closed with its own socket
-      // timeout.
+      // Cancel the deadline before freeing the connection. Its timers must not interfere with the next call
+      // on that connection, or with the timeout for closing it.
       deadline.end();
       this.#free(address, connection);
       const failure = rpcErrorOf(reply, { address, op });
@@ -156,7 +156,7 @@ export class RpcPool {
       return connection;
     } catch (error) {
       this.#slots.giveBack();
-      // Fail the waiting calls too. Each would otherwise spend as long only to get the same error.
+      // Fail the other calls that wait for this address, since their attempts would fail in the same way.
       if (!signal.aborted) this.#turns.refuse(address, error as Error);
       throw error;
     } finally {

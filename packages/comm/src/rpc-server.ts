@@ -20,8 +20,8 @@ import type { Connection } from "./types.js";
 export type ServeEnd = "closed" | "taken-over";
 
 /**
- * Withdraws a request. It is sent on the request's connection, so it cannot arrive first. Older servers
- * ignore it.
+ * The message with which a caller stops waiting and asks for an immediate reply. It is sent on the same
+ * connection as the request, so it always arrives after the request. Older servers ignore it.
  */
 export const withdrawal = { op: "withdraw", reply: false } as const;
 
@@ -112,8 +112,8 @@ class RpcServer {
       return (await handler(request.fields, turn)) ?? null;
     } catch (error) {
       turn.fail();
-      // Do not log the timeout of a request that can be withdrawn. Some clients poll a queue that way all
-      // day.
+      // Do not log the timeout of a request that can be withdrawn. Such timeouts are routine for clients
+      // that poll an empty queue.
       const isLate = error instanceof RequestRefusedError && error.raises === "TimeoutError";
       if (!isLate || turn.readAhead === undefined) this.#logFailure(request.op, error);
       return errorReply(error, this.#encodeError);

@@ -99,8 +99,8 @@ export class Stream implements Flushable {
     if (!this.isOpen || messages.length === 0) return;
     this.#add(encodeMessage(messages as readonly WireValue[]), messages.length);
     const atMs = performance.now() + withinMs;
-    // Reuse an earlier timer, even if its messages were already sent. A new one would cause an extra
-    // wake-up.
+    // Keep a timer that will fire soon enough, even if the messages it was set for have already been sent.
+    // A new timer would cause an extra wake-up.
     if (this.#lateTimer !== undefined && this.#lateAtMs <= atMs) return;
     clearTimeout(this.#lateTimer);
     this.#lateAtMs = atMs;

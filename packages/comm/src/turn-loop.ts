@@ -1,5 +1,6 @@
-// The loop through which every shell drives its core. It passes the events of one event-loop turn to a
-// single step, and then carries out the resulting outbox.
+// Drives a "core": a state machine without I/O, such as the scheduler's or a worker's. The loop passes all
+// events of one event-loop turn to the core in a single step. The step returns an "outbox" of actions, such
+// as messages to send, which are then carried out.
 import { ProgramError } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
 

@@ -108,7 +108,7 @@ export interface Connection {
    * @throws WireFormatError before anything is queued, ConnectionClosedError, LimitError
    */
   send(message: WireValue | object): void;
-  /** Queues an encoded message (frame 0 is the document); frames must not change afterwards. */
+  /** Queues an encoded message (frame 0 is its msgpack body). The frames must not change afterwards. */
   sendEncoded(frames: readonly Uint8Array[]): void;
   /** Like `sendEncoded`, but flushes the queue immediately. Meant for use at the end of a turn. */
   writeEncoded(frames: readonly Uint8Array[]): void;
@@ -145,7 +145,7 @@ export interface Connection {
   onStall(stallMs: number, callback: () => void): () => void;
 }
 
-/** The frames of one encoded message; frame 0 is its document. */
+/** The frames of one encoded message. Frame 0 is the msgpack body, and the rest are payloads. */
 export type Frames = readonly Uint8Array[];
 
 /** The callbacks through which a transport notifies its connection. */
