@@ -48,8 +48,8 @@ export function configPlaces(
         folder ? [{ path: join(folder, "etc", system), required: false }] : [],
       ),
       { path: join(homeDir, ".config", system), required: false },
-      // Dask also writes to DASK_CONFIG, so that path may not exist yet. ACME_CONFIG is only read, so it
-      // must.
+      // A missing ACME_CONFIG path is an error. A missing DASK_CONFIG path is not, because Dask may create
+      // it later.
       ...(named ? [{ path: named, required: system === "acme" }] : []),
     ];
   });
@@ -125,7 +125,8 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
     // longer clock times, because `walltime: 10:00:00` must reach the batch system as a string.
     version: "1.1",
     customTags: (tags) => tags.flatMap(asWeReadIt),
-    // As in Dask, the last duplicate key wins. The check would also treat `y` and `on` as the same key.
+    // Allow duplicate keys: as in Dask, the last one wins. The parser's check would also report `y` and
+    // `on` as duplicates, since both mean true.
     uniqueKeys: false,
     lineCounter: lines,
     prettyErrors: false,

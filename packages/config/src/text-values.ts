@@ -22,7 +22,7 @@ export function pythonNumber(value: number, written: string): number | WholeFloa
   return isIntegerText(written) ? value + 0 : asFloat(value);
 }
 
-/** Whether a cell stands for a missing value: `n/a`, `NA`, `NaN` or nothing. */
+/** Whether a table cell stands for a missing value: `n/a`, `NA`, `NaN` or an empty string. */
 export const isMissingText = (text: string): boolean => /^(?:n\/a|na|nan)?$/i.test(text);
 
 /**
@@ -40,7 +40,9 @@ export function findSameNumber(
     return findSameNumber(floats) ?? findSameNumber(texts.filter(isIntegerText));
   }
   const seen = new Map<number, string>();
-  // Texts in a number's shortest form cannot collide with each other, and most lists have no others.
+  // Two different texts in canonical form (`1.1`, but not `1.10`) never give the same number. So the first
+  // pass collects only non-canonical texts, and the second compares the canonical ones with them. Most
+  // lists have only canonical texts, and skip the second pass.
   for (const isShortest of [false, true]) {
     if (isShortest && seen.size === 0) break;
     for (const text of texts) {
@@ -56,7 +58,7 @@ export function findSameNumber(
   return undefined;
 }
 
-/** Whether a text like `12E3` may be a sample name. Programs write such numbers as `1.2E+04` or `12e3`. */
+/** Whether a text such as `12E3` may be a sample's name. A real number would usually read `1.2E+04` or `12e3`. */
 export const looksLikeName = (text: string): boolean => /^\d+E\d+$/.test(text);
 
 /** Whether a text spells "false" in any case. As a string, it would be truthy in JavaScript. */
