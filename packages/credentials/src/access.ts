@@ -1,5 +1,5 @@
-// Resolves a cluster name, contact file or address to a scheduler's address and credentials, using only
-// files.
+// Finds a scheduler's address and credentials, given a cluster name, an address or a contact file (Dask's
+// scheduler file). It reads only files, and does not connect.
 
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";

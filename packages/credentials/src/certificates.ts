@@ -113,8 +113,8 @@ export function validityFrom(nowMs: number): Validity {
 export function makeCertificates(name: string, validity = validityFrom(Date.now())): Certificates {
   const authority = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const peer = generateKeyPairSync("ec", { namedCurve: "P-256" });
-  // Make the name unique. A mix-up of two authorities with the same name would show only as a bad
-  // signature.
+  // Give each authority a unique name. Otherwise, using another cluster's certificate by mistake would be
+  // reported only as a bad signature.
   const issuer = `acme authority ${randomBytes(6).toString("hex")} ${name}`;
   const signed = { issuer, signer: authority, validity };
   const ca = certificate({ ...signed, subject: issuer, owner: authority, isAuthority: true });

@@ -23,7 +23,7 @@ export interface Validity {
 /** Where certificates come from, for messages. */
 interface CertificateOrigin {
   readonly folder: string;
-  /** Completes "the certificates …". */
+  /** A phrase that follows "the certificates" in messages, such as "in /path/to/folder". */
   readonly where: string;
   readonly remedy: string;
 }

@@ -1,5 +1,6 @@
-// Claims a cluster directory for a starting scheduler, by creating it or reusing that of a dead scheduler.
-// It checks whether the previous scheduler is alive by connecting to it, since process ids are unreliable.
+// Claims a cluster directory, which holds a cluster's credentials and address, for a starting scheduler.
+// The directory is created, or reused if its previous scheduler has died. That is checked by connecting to
+// the scheduler, since process ids are unreliable.
 
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
@@ -31,7 +32,7 @@ export interface JobLife {
 export interface ClaimOptions {
   readonly certificates?: Certificates | undefined;
   readonly job?: JobLife | undefined;
-  /** Whether to allow a scheduler that is still running, which continues until the new one has announced itself. */
+  /** Whether to take over from a running scheduler, which keeps serving until the new one announces itself. */
   readonly takesOver?: boolean | undefined;
 }
 
@@ -144,7 +145,10 @@ async function answerAt(
   }
 }
 
-/** Whether the scheduler ran on this machine and has exited. A timeout then only means that we were stalled. */
+/**
+ * Whether the scheduler ran on this machine and has exited. If so, a probe that timed out does not mean
+ * that the scheduler is busy, only that this process was stalled.
+ */
 function hasEnded({ host, pid }: Contact): boolean {
   return host === hostname() && pid !== null && !processExists(pid);
 }

@@ -1,5 +1,5 @@
-// Creates and opens cluster directories. Each holds a cluster's credentials and contact file, and is
-// accessible only to its owner.
+// Creates and opens cluster directories. Each holds a cluster's credentials and its contact file (Dask's
+// scheduler file), and is accessible only to its owner.
 
 import { randomBytes } from "node:crypto";
 import { existsSync, renameSync } from "node:fs";

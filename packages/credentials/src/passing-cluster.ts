@@ -1,5 +1,5 @@
-// Temporary directories for unnamed clusters. Each is removed with its process, or by a later process if
-// its own was killed.
+// Creates temporary credential directories for unnamed clusters. A process removes its directory when it
+// finishes. If it is killed, a later process removes the directory.
 
 import { cleanUpSync } from "@acme/runtime/files";
 import {
