@@ -13,7 +13,10 @@ const HEAP_ID_BYTES = 7;
 const HEAP_OFFSET_BYTES = 4;
 const HEAP_HEADER_BYTES = 146;
 const BLOCK_OVERHEAD_BYTES = 21;
-/** In a smaller block, heap ids would encode lengths in one byte, but link ids always use two. */
+/**
+ * The smallest heap block. With a smaller block, the length field of a heap id would shrink to one byte,
+ * but HDF5 expects two bytes in the ids of links.
+ */
 const BLOCK_MIN_BYTES = 65_536;
 const CHECKSUM_BLOCKS = 0x02;
 
@@ -114,7 +117,7 @@ function encodeIndex(records: Uint8Array, body: FileBody): number {
   return body.append(header.u32(lookup3(header.finish())).finish());
 }
 
-/** Spreads the records over leaves, with one record between two leaves kept in the root. */
+/** Writes the leaves and the root of a two-level tree. The root holds the records that separate the leaves. */
 function encodeInner(
   records: Uint8Array,
   nodeBytes: number,

@@ -5,7 +5,7 @@ import { COALESCE_BELOW_BYTES, SHARED_BLOCK_BYTES, SHARED_MIN_BYTES } from "./li
 import type { StreamedDatasetOptions } from "./tree.js";
 
 const ALIGNMENT = 8;
-/** The buffer of small blocks is closed at this size, because growing it requires a copy. */
+/** Small blocks are collected in one buffer. A new buffer is started at this size, because growing it copies it. */
 const PENDING_BYTES = 1 << 20;
 
 /** Bytes that are produced while the file is written. */
@@ -54,8 +54,8 @@ export class FileBody {
   }
 
   /**
-   * Appends an array's elements. All parts of a large array are kept by reference, even a short last part,
-   * because another process may hold the actual bytes.
+   * Appends an array's elements. No part of a large array is copied, not even a short last part, because
+   * the parts may be placeholders for bytes that another process writes (see write-with-holder.ts).
    *
    * @param copiedTo - as in `DatasetOptions`
    */

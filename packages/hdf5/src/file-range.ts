@@ -36,8 +36,8 @@ export async function copyRange({ path, at, length }: FileRange, copy: CopyFrom)
 }
 
 /**
- * Returns the length of the next request. File systems share only whole blocks, so the unaligned ends are
- * copied separately.
+ * Returns the length of the next range to copy. Some file systems share whole blocks between files instead
+ * of copying them. To allow that, the partial blocks at both ends are copied separately.
  */
 function nextPiece(at: number, left: number): number {
   const intoBlock = at % SHARED_BLOCK_BYTES;

@@ -127,7 +127,7 @@ async function withRoot<T>(
   try {
     const handle = content === undefined ? await open(path, "r") : undefined;
     try {
-      // Check the handle, because a container file may have been replaced, possibly by another host.
+      // Refresh the file system's cached attributes, because another host may have replaced the file.
       if (handle !== undefined) statOpened(handle.fd, path);
       const file = handle ? await FileBytes.of(handle, part) : new FileBytes(content as Buffer);
       const { size, start } = file;

@@ -43,7 +43,7 @@ export const WRITE_CALL_MAX_BYTES = 2 ** 28;
 /** The size of the reused buffer for streamed datasets. Allocating per piece would cause page faults. */
 export const STREAM_BUFFER_BYTES = 2 ** 22;
 
-/** A large file is flushed in the background at this interval, so that disk I/O overlaps with writing. */
+/** Bytes written between background flushes of a large file, which let disk I/O overlap with writing. */
 export const FLUSH_AHEAD_BYTES = 2 ** 24;
 
 /** The usual block size of XFS and Btrfs. Two files can share data that has the same offset within a block. */

@@ -245,7 +245,7 @@ export class PublishBatch {
    * @throws Hdf5Error
    */
   async addBytes(path: string, parts: readonly Part[], holder?: PartHolder): Promise<void> {
-    // Randomize the name, so that a surviving holder from a failed attempt cannot write into this file.
+    // Randomize the name, so that the `holder` process of an earlier, failed attempt cannot write here.
     const attempt = holder ? `${this.#attempt}-${randomBytes(4).toString("hex")}` : this.#attempt;
     try {
       const temporary = openTemporary(path, attempt, blockingCalls) as Waiting["temporary"];
@@ -267,7 +267,10 @@ export class PublishBatch {
     }
   }
 
-  /** Makes `publish` also fsync the folder of a file from another process, which may have died before doing so. */
+  /**
+   * Makes `publish` also fsync the folder of `path`, in case the process that wrote the file died before
+   * doing so.
+   */
   keepName(path: string): void {
     this.#folders.add(dirname(path));
   }

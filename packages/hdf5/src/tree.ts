@@ -6,7 +6,7 @@ import { type ArrayInput, asArray } from "./ndarray.js";
 /** Attributes by name. Strings become UTF-8 text, numbers float64; use {@link asArray} for more. */
 export type Attributes = Readonly<Record<string, ArrayInput | NDArray>>;
 
-/** Members by name. Use a Map when names could be integers: records put those first. */
+/** A group's members by name. Use a Map to keep their order if names may be integers, which objects list first. */
 export type Members = Readonly<Record<string, Member>> | ReadonlyMap<string, Member>;
 
 export type Member =
