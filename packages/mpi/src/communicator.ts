@@ -1,6 +1,6 @@
-// The `Communicator` interface, its argument checks, and the single-rank implementation that calls get
-// outside an MPI team. User functions load this module on any worker, so it must not import the MPI
-// library.
+// The `Communicator` interface and its argument checks. A "team" is a group of MPI processes ("members")
+// that run a call together; calls outside a team get the single-rank implementation below. User functions
+// load this module on any worker, so it must not import the MPI library.
 import { AcmeError } from "@acme/protocol";
 
 /** A typed array that ranks exchange without copying. */

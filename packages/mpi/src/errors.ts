@@ -1,4 +1,5 @@
-// The errors of MPI teams, with advice on how to fix them. `CommunicatorError` is in communicator.ts.
+// The errors of teams (groups of MPI processes that run calls together), with advice on how to fix them.
+// `CommunicatorError` is in communicator.ts.
 import { AcmeError } from "@acme/protocol";
 
 /** Thrown when MPI, its launcher or a team cannot be started. */

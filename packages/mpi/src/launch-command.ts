@@ -1,5 +1,5 @@
-// Builds the arguments and environment for an MPI launcher. The implementation is detected with
-// `--version`, since all of them are called `mpirun`.
+// Builds the arguments and environment for launching a team, a group of MPI processes that run calls
+// together. The MPI implementation is detected with `--version`, since each calls its launcher `mpirun`.
 import { execFile } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { isIP } from "node:net";
@@ -74,7 +74,7 @@ export const launcherHere = (): string => process.env[launcherVariable] ?? "mpir
 /** Returns the environment for a launcher, without the variables of any launcher that started this process. */
 export const launchEnvironment = (launcher: string): Environment => ({
   ...withoutLauncher(process.env),
-  // In a SLURM job, mpirun creates a step on all nodes, which would block the next mpirun.
+  // In a SLURM job, mpirun creates a step on all nodes. Let steps overlap, or the next mpirun would block.
   ...(basename(launcher) === "srun" ? {} : { SLURM_OVERLAP: "1" }),
 });
 

@@ -30,8 +30,8 @@ const sources = [
     size: "PMI_SIZE",
     localRanks: ["MPI_LOCALRANKID", "SLURM_LOCALID"],
   },
-  // Use the step's size. An `sbatch` script also has a rank, but is a single process whatever the job's
-  // size.
+  // Use the size of the step, not of the job. An `sbatch` script also has SLURM_PROCID set, but is only one
+  // process.
   {
     kind: "slurm",
     rank: "SLURM_PROCID",

@@ -1,4 +1,5 @@
-// The timeouts and limits of this package. Those of workers and schedulers are in their own packages.
+// The timeouts and limits of this package. A "team" is a group of MPI processes ("members") that run calls
+// together and appear to the scheduler as one worker.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
@@ -7,7 +8,10 @@ export const mpiLimits = Object.freeze({
   pieceBytes: 256 * MiB,
   /** A call's frames up to this size are broadcast together in one message. */
   togetherBytes: 64 * KiB,
-  /** Result frames up to this size are cloned to the main thread (two copies). Larger ones need only one copy. */
+  /**
+   * Result frames up to this size are cloned to the main thread, which copies them twice. Larger frames are
+   * copied once and then transferred.
+   */
   clonedBytes: 64 * MiB,
   /** The slowest network speed that deadlock detection allows for. */
   slowBytesPerMs: 10_000,

@@ -1,5 +1,5 @@
-// A cluster whose workers are teams of MPI processes. The scheduler runs in this process. Each team has its
-// own launcher, so that a crash affects only one team.
+// A cluster whose workers are "teams": groups of MPI processes that run calls together. The scheduler runs
+// in this process. Each team has its own launcher, so that a crash affects only one team.
 
 import { execFile } from "node:child_process";
 import { EventEmitter } from "node:events";

@@ -1,5 +1,6 @@
-// Implements `Communicator` with the MPI library. Each value is preceded by an announcement of its kind and
-// size, and its bytes are then sent directly into their final buffer.
+// Implements `Communicator` with the MPI library; its ranks are also called members. Each value is preceded
+// by an "announcement" of its kind and size, so that its bytes can be received directly into their final
+// buffer.
 import { deserialize, serialize } from "node:v8";
 import {
   type Communicator,
@@ -33,7 +34,7 @@ const arrayKinds: readonly (readonly [new (buffer: ArrayBuffer) => NumericArray,
   [BigUint64Array, "UINT64"],
 ];
 const encodedKind = arrayKinds.length;
-/** The kind of an error message that replaces an unserializable value, so that the receivers do not hang. */
+/** Marks an error message that is sent in place of an unserializable value, so that the receivers do not hang. */
 const refusedKind = encodedKind + 1;
 
 /** A value prepared for sending. */
@@ -348,8 +349,8 @@ export class MpiCommunicator implements Communicator {
   /** Checks that all members pass the same type, length and operator. MPI would silently corrupt data or hang. */
   #refuseDifferent(operation: string, [kind, length, how]: [number, number, string]): void {
     const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(how)];
-    // One MAX reduction of each value and its negation gives its maximum and minimum, which are equal if
-    // all agree.
+    // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
+    // min(x) = -max(-x).
     const both = Float64Array.from([...facts, ...facts.map((fact) => -fact)]);
     const largest = new Float64Array(both.length);
     const { calls, abi } = this.#process.mpi;

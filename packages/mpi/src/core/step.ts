@@ -1,5 +1,5 @@
-// The core of an MPI team, which runs in its first member. It assigns calls to members, and decides when a
-// call has ended and when the team is broken.
+// The state machine of a team: a group of MPI processes ("members") that run calls together. It runs in the
+// first member, assigns calls to members, and decides when a call has ended and when the team is broken.
 //
 // - A member runs at most one call at a time, and calls start in the order in which they arrived.
 // - A call's members are freed only when all of them have finished.
@@ -9,7 +9,7 @@
 // blocked in a barrier. After `graceMs`, the call fails with member 1's error, the team is marked as
 // broken, and all its other calls are reported as lost.
 
-/** The id of a call, assigned by the shell in team/lead.ts. */
+/** The id of a call, assigned in team/lead.ts. */
 type CallId = number;
 
 /** The MPI operation in which a member was blocked at its last heartbeat. */

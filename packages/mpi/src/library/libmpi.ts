@@ -1,5 +1,5 @@
-// Binds the C functions of the system's MPI library through the FFI package koffi, which is loaded only
-// when a team starts.
+// Binds the C functions of the system's MPI library through the FFI package koffi, which is loaded on
+// demand.
 
 import { CommunicatorError } from "../communicator.js";
 import { MpiStartError } from "../errors.js";
@@ -8,7 +8,7 @@ import { type Abi, libraryNames, mpichAbi, openMpiAbi } from "./families.js";
 type Memory = ArrayBufferView | null;
 type Call<A extends readonly unknown[]> = (...args: A) => number;
 
-/** The MPI functions, which all return an error code. Handles such as `comm` are numbers in both families. */
+/** The MPI functions, which all return an error code. Handles such as `comm` are numbers for MPICH and Open MPI. */
 interface Functions {
   Init_thread: Call<[argc: null, argv: null, level: number, provided: Int32Array]>;
   Finalize: Call<[]>;

@@ -1,5 +1,5 @@
-// Manages one team's launcher process for `MPICluster`, including its output and exit. The members exit
-// when the launcher's standard input closes, so they cannot outlive this process.
+// Manages the launcher process of one team, a group of MPI processes ("members") that run calls together.
+// The members exit when the launcher's standard input closes, so they cannot outlive this process.
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";

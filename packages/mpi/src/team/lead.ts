@@ -1,5 +1,6 @@
-// The additional duties of a team's first member. It hosts the team's worker, accepts connections from
-// members and callers, passes their messages to the core, and relays calls, output and results.
+// A team is a group of MPI processes ("members") that run calls together. This file holds the extra duties
+// of its first member: hosting the team's worker, passing messages from members and callers to the state
+// machine in core/step.ts, and relaying calls, output and results.
 import { fileURLToPath } from "node:url";
 import {
   addressTowards,

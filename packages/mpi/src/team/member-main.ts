@@ -1,5 +1,5 @@
-// The entry script that a launcher starts for each member of a team. The first member also hosts the worker
-// that represents the team to the scheduler.
+// The entry script of each member of a team, a group of MPI processes that run calls together. The first
+// member also hosts the worker that represents the team to the scheduler.
 import { createInterface } from "node:readline";
 import { type Access, accessByName } from "@acme/credentials";
 import { MpiStartError } from "../errors.js";

@@ -1,5 +1,5 @@
-// The options passed to each member of a team on its command line. Any user of the machine can read them,
-// so secrets stay in the cluster directory.
+// The command-line options of each member of a team, a group of MPI processes that run calls together. Any
+// user of the machine can read a command line, so secrets stay in the cluster directory.
 
 export interface MemberOptions {
   /** Directory of the cluster. */

@@ -1,5 +1,5 @@
-// The entry script of a member's MPI thread, which makes all MPI calls and runs the user's functions. MPI
-// calls block this thread, so the main thread handles the team's control messages.
+// The MPI thread of each member of a team, a group of MPI processes that run calls together. It makes all
+// MPI calls and runs the user's functions. MPI calls block it, so the main thread handles control messages.
 
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";

@@ -1,5 +1,6 @@
-// The main thread of a team member. It starts the MPI thread, which runs user code. It never blocks, so it
-// can handle the team's control messages and end the process when the team ends.
+// The main thread of each member of a team, a group of MPI processes that run calls together. User code
+// runs in a separate MPI thread, so the main thread is always free to handle control messages and to end
+// the process when the team ends.
 import { hostname } from "node:os";
 import { Worker } from "node:worker_threads";
 import { type Connection, connect, type Security } from "@acme/comm";

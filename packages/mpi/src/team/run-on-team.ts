@@ -1,5 +1,5 @@
-// Runs a call on the MPI team of the current task's worker. The function is sent by reference, so workers
-// import this module. Its other dependencies are loaded at the first call.
+// Runs a call on the current worker's team, a group of MPI processes ("members") that run calls together.
+// Workers import this module to get `runOnTeam`, and its other dependencies are loaded at the first call.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Connection } from "@acme/comm";

@@ -1,4 +1,5 @@
-// The messages and shared memory between a member's main thread and its MPI thread.
+// A team is a group of MPI processes ("members") that run calls together. This file defines the messages
+// and shared memory between a member's main thread and its MPI thread.
 
 import type { ToTeam } from "@acme/protocol";
 import type { ClusterAccess } from "@acme/runtime/task";
@@ -14,7 +15,10 @@ export interface ThreadData {
   readonly library: string | undefined;
   /** The number of processes according to the launcher. */
   readonly size: number;
-  /** This process's team if one launcher has started several. Null if it belongs to no team. */
+  /**
+   * The index of this process's team, or null if it belongs to no team. Undefined if all processes of the
+   * launcher form a single team.
+   */
   readonly team?: number | null | undefined;
   /** The first member's address. Null in the other members, which receive it through MPI. */
   readonly address: string | null;
@@ -101,9 +105,9 @@ export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBu
 }
 
 /**
- * Like `givenAway`, but for a user's own arrays, which must remain usable. Only very large frames are
- * copied and then transferred, because in Node 20 and 22 the first transfer slows down all loops over typed
- * arrays.
+ * Like `givenAway`, but for a user's own arrays, which must remain usable. Very large frames are copied,
+ * and the copies are transferred. Smaller frames are left for `postMessage` to clone: a transfer detaches a
+ * buffer, and in Node 20 and 22 the first detached buffer slows down all later loops over typed arrays.
  */
 export function copiedOut(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const isLarge = ({ byteLength }: Uint8Array) => byteLength > mpiLimits.clonedBytes;

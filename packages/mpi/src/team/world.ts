@@ -1,5 +1,5 @@
-// Supports several teams under one launcher, along with processes that belong to no team. MPI is
-// initialized and finalized collectively, so every process must take part.
+// Splits the processes of one launcher into teams, which are groups that run calls together. MPI is
+// initialized and finalized collectively, so even a process that belongs to no team must take part.
 import type { Worker } from "node:worker_threads";
 import type { Security } from "@acme/comm";
 import type { Serialized } from "@acme/protocol";
