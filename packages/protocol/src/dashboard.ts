@@ -171,7 +171,10 @@ export function errorKind(error: string): string {
   );
 }
 
-/** Less than any length to which errors are truncated, so that truncation cannot change the kind. */
+/**
+ * How many characters of an error determine its kind. Errors are never truncated to fewer characters, so a
+ * truncated error has the same kind as the full one.
+ */
 const kindChars = 400;
 
 export interface FailedCall {
@@ -231,12 +234,13 @@ export interface Timeline {
   /** Runs and gaps shorter than this are merged into one bar, so that the whole history fits. */
   readonly resolutionMs: number;
   readonly functions: readonly string[];
-  /** For each function, the index of the function whose tasks submitted it, or null for a client. */
+  /** Who submitted each entry of `functions`: the index of the submitting function, or null for a client. */
   readonly submitters: readonly (number | null)[];
   readonly lanes: readonly TimelineLane[];
   /**
-   * This epoch's parts, starting at the requested index. Only the last can still gain bars. A response has
-   * at most {@link timelinePartsPerAnswer} parts; if it has that many, request the next immediately.
+   * The final bars, in chunks ("parts"), starting at the requested index. Only the last part can still gain
+   * bars. If a response has the maximum of {@link timelinePartsPerAnswer} parts, request the next parts
+   * immediately.
    */
   readonly parts: readonly TimelinePart[];
   /** The latest bar of each lane, if it may still grow: at most one for a lane. */

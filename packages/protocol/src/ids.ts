@@ -11,7 +11,7 @@ export type WorkerAddress = Branded<string, "WorkerAddress">;
 export type ClientId = Branded<string, "ClientId">;
 /** Names the cause of a change of state, such as `compute-task-1700000000.1`. */
 export type StimulusId = Branded<string, "StimulusId">;
-/** Number of one attempt to run a task: `incarnation * 2^32 + counter`. */
+/** The id of one attempt to run a task: `incarnation * 2^32 + counter`. The incarnation counts scheduler restarts. */
 export type RunId = Branded<number, "RunId">;
 
 /** Brands a worker address. The form is not checked. */

@@ -59,13 +59,16 @@ export const keyDepthMax = 32;
 /** Frames up to this size are gathered into one compact buffer per message. */
 export const smallFrameBytes = 64 * KiB;
 
-/** Arguments and results up to this size are copied into columns; larger results stay frames. */
+/** Arguments and results up to this size are copied into columnar messages (see messages/columns.ts). */
 export const columnValueBytes = KiB;
 
-/** The most messages that one batch of columns may expand to. A few bytes become several objects. */
+/**
+ * The most messages that a batch of columnar messages may expand to. This bounds memory use, because a few
+ * bytes on the wire become several objects.
+ */
 export const unfoldedMessagesMax = 2 ** 20;
 
-/** The expanded size of a broadcast NumPy array, which may be sent as a single element. */
+/** The largest size to which a broadcast NumPy array may expand. Such an array may be sent as a single element. */
 export const broadcastBytesMax = GiB;
 
 /** The largest scratch buffer that the encoder keeps between messages. */

@@ -17,7 +17,8 @@ class Unfit extends Error {
   }
 }
 
-// Reused for its scratch buffer. Undefined while in use, since a stand-in may encode another document.
+// The idle writer, reused for its buffer. Undefined while in use, because a `StandIn` callback may encode
+// another document and then needs its own writer.
 let idle: Writer | undefined;
 
 /**
@@ -355,7 +356,7 @@ class Writer {
     this.#at += isSmall ? 3 : 5;
   }
 
-  // These limits also bound the time spent on an object that references another very many times.
+  // These limits also bound the encoding time of a small object graph with many repeated references.
   #enter(values: number, containers = 1): void {
     this.#count(values);
     this.#containers += containers;

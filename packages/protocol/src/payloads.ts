@@ -365,7 +365,7 @@ export function encodePlainError(
 }
 
 /**
- * Creates an error payload from fields alone, for example for a failure detected by a core.
+ * Creates an error payload from fields alone, for example for a failure that the scheduler detects.
  *
  * @param fields - `message` and any other details, as plain wire values
  */

@@ -8,7 +8,7 @@ export interface UnfoldedGraph {
   readonly keys: TaskKey[];
   /** Keys outside of the graph that it depends on. */
   readonly externals: TaskKey[];
-  /** Indices below `keys.length` are keys, the others externals. */
+  /** The tasks' dependencies. Indices below `keys.length` refer to `keys`, and the rest to `externals`. */
   readonly rows: DependencyRows | null;
   /** Each task's position in the execution order. Null means the order of `keys`. */
   readonly ranks: Uint32Array | null;

@@ -9,7 +9,10 @@ export interface PickledFunction {
   readonly migration?: { readonly isSameCode: boolean } | undefined;
   /** Fingerprints of the function and of all that it captures, by name. They alone identify its code. */
   readonly parts: Readonly<Record<string, string>>;
-  /** Short fingerprints of attributes, keyed by part name or argument fingerprint, then by path. */
+  /**
+   * Short fingerprints of attributes. The outer key is a name in `parts` or an argument's fingerprint, and
+   * the inner key is the attribute's path.
+   */
   readonly details?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
   /** The folder that holds `files`. The first file is the archive, and the rest are its large buffers. */
   readonly folder: string;
@@ -22,7 +25,7 @@ export interface PickledFunction {
   readonly modules?: Readonly<Record<string, string>> | undefined;
   /** The names of those modules that an import would not find. */
   readonly pinned?: readonly string[] | undefined;
-  /** The installed modules that a spare process may import before it gets the function. */
+  /** Installed modules that an idle Python process may import in advance, before it receives the function. */
   readonly packages?: readonly string[] | undefined;
   /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
@@ -32,7 +35,10 @@ export interface PickledFunction {
 export interface MappedArgument {
   readonly name: string;
   readonly isShared: boolean;
-  /** What tables and messages show. `{ $float: "1.0" }` and `{ $int: "…" }` are numbers that JSON would change. */
+  /**
+   * The values as shown in tables and messages. Numbers that JSON would change are wrapped, as in `{
+   * $float: "1.0" }` and `{ $int: "…" }`.
+   */
   readonly labels: readonly unknown[];
   /** References that identify the values and let Python load them. Empty for a table-only column. */
   readonly references: readonly string[];
@@ -43,7 +49,10 @@ export interface PickledMap {
   readonly name: string;
   /** The modules that the pickles need. The user's own modules among them are watched for edits. */
   readonly imports: readonly string[];
-  /** The user files reached by `imports`. No check process is needed if `python` and `cwd` match. */
+  /**
+   * The user files that the sender found by following `imports`. If the map runs with the same `python` and
+   * `cwd`, no extra process has to be started to check them.
+   */
   readonly searched?: {
     readonly python: string;
     readonly cwd: string;
@@ -52,7 +61,10 @@ export interface PickledMap {
   readonly pickled: PickledFunction;
   readonly count: number;
   readonly arguments: readonly MappedArgument[];
-  /** What version 0.3.0 would have sent, if it began the run. `references` are by argument. */
+  /**
+   * The fingerprints and references (by argument) in the format of version 0.3.0, if that version started
+   * the run.
+   */
   readonly former?: {
     readonly parts?: PickledFunction["parts"];
     readonly references: Readonly<Record<string, readonly string[]>>;
@@ -70,7 +82,7 @@ export interface VariablesRequest extends StoredRequest {
   /** Undefined if the map cannot be pickled, in which case the stored run's calls are assumed. */
   readonly map?: PickledMap | undefined;
   readonly count: number;
-  /** Applies if the folder holds no run. */
+  /** The base seed to use if the folder holds no run yet. */
   readonly seed: number;
 }
 

@@ -1,6 +1,7 @@
-// Columnar encoding of the three messages that every task causes. Consecutive similar messages become one,
-// with shared fields stored once and the others as lists. It is used only on the wire between acme peers:
-// cores see ordinary Dask messages, and messages that do not fit a layout are sent unchanged.
+// Columnar encoding of `compute-task`, `task-finished` and `key-in-memory`, which are sent for every task.
+// Consecutive similar messages become one, with shared fields stored once and the others as lists. It is
+// used only on the wire between acme peers, so handlers still see ordinary Dask messages. Messages that do
+// not fit the columns are sent unchanged.
 import { LimitError, WireFormatError } from "../errors.js";
 import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
 import { concat, Serialized } from "../payloads.js";
@@ -139,7 +140,7 @@ const noBytes = new Uint8Array(0);
 
 const isEmpty = (map: unknown): boolean => map instanceof Map && map.size === 0;
 
-/** Columns for `compute-task` messages that share a template and have no dependencies or restrictions. */
+/** Columns for `compute-task` messages that share a function and have no dependencies or restrictions. */
 export const computeTasks: Columns<SchedulerToWorker> = columns<
   Of<SchedulerToWorker, "compute-task">,
   Of<Table, "compute-tasks">

@@ -1,5 +1,6 @@
-// The schema of the task graphs that acme clients send to the scheduler. The format is columnar, so a map
-// of 100,000 calls takes only a few buffers.
+// The schema of "native" graphs, which acme clients send to the scheduler. A "template" holds a function
+// and its shared arguments, and an "item" holds one task's own arguments. Items are packed into buffers
+// called "slabs", so a map of 100,000 calls takes only a few buffers.
 import { fieldLimits } from "../limits.js";
 import { Serialized } from "../payloads.js";
 import {

@@ -121,7 +121,7 @@ const schedulerRequests = {
     workers,
     client: name,
     broadcast: optional(either(bool, slotCount)),
-    // A string may also be in clock format, such as "01:00:00", which the shell parses.
+    // A string may also be in clock format, such as "01:00:00", which the scheduler parses later.
     timeout: optional(either(name, duration)),
   },
   who_has: { keys: optional(list(key)) },
@@ -396,7 +396,7 @@ const operations = {
   dump_state: { exclude: optional(list(name)) },
 };
 
-/** Requests that transfer an item or a lease. A caller that cancels one must still read its reply. */
+/** Requests that transfer a value or a lease. After cancelling one, read its reply, since it may have succeeded. */
 export const withdrawableOps: ReadonlySet<string> = new Set([
   "variable_get",
   "queue_get",

@@ -198,7 +198,7 @@ export const serialized = plain<Serialized>(
   (value) => value instanceof Serialized,
 );
 
-/** A task key. Invalid keys are rejected here, so that cores never see them. */
+/** A task key. Invalid keys are rejected here, so that message handlers never see them. */
 export const key: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
   const { length } = canonicalKey(value, path);
   if (length > fieldLimits.keyLength) {
@@ -345,7 +345,7 @@ export interface MessageReader<M> {
   readonly shapes: ReadonlyMap<string, Readonly<Record<string, Shape>>>;
 }
 
-/** A well-formed message with an unknown op. The shell logs and ignores it. */
+/** A well-formed message with an unknown op. The receiver logs and ignores it. */
 export interface UnknownOp {
   op: null;
   name: string;

@@ -152,7 +152,7 @@ const messagesToWorker = {
   "shuffle-fail": { shuffle_id: name, run_id: count, message: text },
   close: { reason: optional(text) },
   "close-stream": {},
-  /** acme only: sent once per worker, before the first task that uses the template. */
+  /** acme only: a function and its shared arguments, sent once per worker before the first task that uses them. */
   "task-template": { id: name, name, body: serialized },
   "forget-template": { id: name },
 };

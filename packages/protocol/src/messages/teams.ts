@@ -1,5 +1,6 @@
-// Schemas of the control messages of an MPI team. The first member exchanges them with the other members
-// and with the tasks that request calls. Application data goes through MPI instead.
+// Schemas of the control messages of a team: a group of MPI processes ("members") that run calls together.
+// The first member exchanges them with the other members and with the tasks that request calls. Application
+// data goes through MPI instead.
 import {
   amount,
   bool,
