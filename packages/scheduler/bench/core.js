@@ -1,6 +1,6 @@
-// Cost of the scheduler core alone: events are built directly and answered by fake workers that
-// finish everything at once. Prints microseconds and bytes per task, and the longest step.
-// Times are CPU times, so that a busy machine does not matter much.
+// Measures the scheduler's state machine without any I/O. Fake workers finish every task at once. Prints
+// microseconds and bytes per task, and the longest step. Times are CPU times, so that a busy machine does
+// not matter much.
 // Run: node --expose-gc packages/scheduler/bench/core.js [tasks] [workers] (after a build)
 import { Serialized } from "@acme/protocol";
 import { clearOutbox, newOutbox, newState, step } from "../dist/core/index.js";

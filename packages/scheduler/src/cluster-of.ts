@@ -1,5 +1,5 @@
-// Finds or creates the cluster directory of a scheduler started from the command line, writes its contact
-// file, and cleans up when it exits.
+// Finds or creates the cluster directory, which holds the credentials of a scheduler started from the
+// command line. Writes the contact file (Dask's scheduler file) there, and cleans up on exit.
 import type { Security } from "@acme/comm";
 import {
   type Certificates,
@@ -67,7 +67,10 @@ interface Claim {
   readonly predecessor: Contact | null;
   /** True if an earlier scheduler used the cluster and has not shut down cleanly. */
   readonly isInherited: boolean;
-  /** The pid of an unnamed scheduler, which may still lose the race for the default cluster. */
+  /**
+   * Set if the scheduler has no `--name`. If another scheduler takes the default cluster first, a temporary
+   * cluster is created for this process id instead.
+   */
   readonly unnamedPid?: number | undefined;
 }
 

@@ -1,5 +1,6 @@
-// The events that the shell passes to the scheduler's core. They are the only way to change its state. The
-// core sees a connection as a number (`Link`), and drops messages from links that are no longer current.
+// The events that the scheduler's "shell" (its I/O code) passes to its "core" (a state machine without
+// I/O). They are the only way to change the state. The core sees a connection as a number (`Link`), and
+// drops messages from links that are no longer current.
 
 import type {
   ClientId,
@@ -51,7 +52,7 @@ type EngineEvent =
   | { type: "missing-data"; address: WorkerAddress; keys: readonly TaskKey[] }
   | { type: "link-backlog"; link: Link; bytes: number };
 
-/** Events that the engine passes on to the features. */
+/** Events that are handled in features/ rather than in engine/. */
 export type FeatureEvent =
   | { type: "request-gone"; requestId: RequestId }
   /** The caller has cancelled the request, but will still read its reply. */

@@ -1,4 +1,5 @@
-// The interface of the scheduler's core for the shell and the simulator. The rest of `core` is private.
+// The interface of the scheduler's "core", a state machine without I/O. The server code in ../shell and the
+// simulator use it. The rest of `core` is private.
 
 export { step } from "./engine/step.js";
 export { transitionTable } from "./engine/task-states.js";

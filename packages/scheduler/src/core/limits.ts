@@ -1,5 +1,9 @@
-// The limits and options of the scheduler's core. Scheduling constants are in policy/limits.ts, and limits
-// on sockets, HTTP and gathers are in shell/limits.ts.
+// The limits and options of the scheduler's state machine. Scheduling constants are in policy/limits.ts,
+// and limits on sockets, HTTP and gathers are in shell/limits.ts.
+//
+// A "step" handles one batch of events. A "template" is a function with its shared arguments, and a "slab"
+// is a buffer with the run specs of many tasks. A "question" is work that is sent to Python: materializing
+// a graph or planning a shuffle.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
@@ -8,11 +12,13 @@ export const coreLimits = Object.freeze({
   silentMs: 6_000,
   /** The missed heartbeats before a probe, if they take longer than `silentMs`. */
   silentHeartbeats: 4,
-  /** Probes per batch (each needs a socket), and the delay between batches. */
+  /** Probes per batch. Each needs a socket. */
   probesAtOnce: 500,
+  /** The delay between batches of probes. */
   probePauseMs: 3_000,
-  /** Share of a worker's memory limit for templates, and the limit assumed where it has none. */
+  /** The share of a worker's memory limit that cached templates may use. */
   templatesShare: 0.1,
+  /** The memory limit assumed for `templatesShare` if a worker has none. */
   unlimitedWorkerBytes: 4_096 * MiB,
   /** The user priority of postponed tasks, which is lower than any that users set. */
   postponedPriority: Number.MIN_SAFE_INTEGER,
@@ -32,7 +38,7 @@ export const coreLimits = Object.freeze({
   overdueFactor: 2,
   /** How long a reconnected worker's running tasks are kept for a client to request them. */
   formerRunsMs: 60_000,
-  /** After one worker of a job has registered, the others have this long to claim the job's reserved tasks. */
+  /** After one worker of a batch job reconnects, the others have this long to report the tasks they still run. */
   reservedTasksMs: 10_000,
   /** How long after startup the results recovered from an earlier scheduler are kept. */
   heldValuesMs: 60_000,
@@ -46,8 +52,9 @@ export const coreLimits = Object.freeze({
   inlineBacklogBytes: 8 * MiB,
   /** Transitions remembered. */
   storyLength: 20_000,
-  /** The delay before warning that no worker has a task's language, and the tasks examined for it. */
+  /** The delay before warning a client that no worker runs its task's language. */
   unservedMs: 5_000,
+  /** Tasks examined to find the clients that get that warning. */
   unservedTasks: 1_000,
   /** Cluster managers whose `expect_workers` reports are kept. */
   expectingClusters: 1_000,
@@ -83,7 +90,7 @@ export const coreLimits = Object.freeze({
   placementsPerStep: 2_048,
   /** Messages of one client that wait behind a graph that is not applied yet. */
   messagesPending: 100_000,
-  /** Requests parked at once. */
+  /** Requests that may wait for their reply at the same time, such as restarts and scatters. */
   parkedRequests: 10_000,
   /** Concurrent P2P shuffles. */
   shuffles: 10_000,
@@ -115,8 +122,9 @@ export const coreLimits = Object.freeze({
   questionGraceMs: 1_000,
   /** Workers compared when choosing the least busy one for a Python question. */
   questionCandidates: 16,
-  /** Heartbeats a busy worker may miss before its question is reassigned, and the most reassignments. */
+  /** Heartbeats that a busy worker may miss before its question is reassigned. */
   questionHeartbeats: 3,
+  /** How often one question may be reassigned. */
   questionMoves: 4,
   /** Depth of `set_metadata` paths. */
   metadataDepth: 64,
@@ -141,7 +149,10 @@ export const coreLimits = Object.freeze({
   flushMarks: 10_000,
   /** Tasks that collectors of metadata remember. */
   collectedTasks: 1_000_000,
-  /** The reconnect time for a client in a task. Short, as its thread is usually dead and its tasks hold slots. */
+  /**
+   * How long a client inside a task has to reconnect. This is short, because the task has usually died, and
+   * the tasks that it submitted still occupy slots.
+   */
   taskLingerMs: 1_000,
   /** The minimum interval between checks for clients that did not reconnect. */
   lingerLookMs: 100,
@@ -172,9 +183,11 @@ export const coreLimits = Object.freeze({
   /** Plugins of each kind, and their total size, including uploaded files. */
   plugins: 1_000,
   pluginBytes: 512 * MiB,
-  /** Concurrent memory samplers, samples per sampler, and the minimum sampling interval. */
+  /** Concurrent memory samplers. */
   memorySamplings: 1_000,
+  /** Samples per memory sampler. */
   memorySamples: 1_000_000,
+  /** The minimum interval between memory samples. */
   memorySampleMinMs: 10,
   /** The minimum delay between progress polls, per tracked task. About ten times the polling cost. */
   watchPausePerTaskMs: 0.003,
@@ -183,45 +196,58 @@ export const coreLimits = Object.freeze({
   taskStreamPart: 1_000,
   /** Cached combinations of worker, thread and result type in those records. */
   taskStreamKinds: 10_000,
-  /** The timeline parts above which bars are merged, and the parts merged per step. */
+  /** The dashboard's timeline stores its bars in chunks ("parts"). Above this many, bars are merged. */
   timelineParts: 128,
+  /** Timeline parts merged per step. */
   timelinePartsPerStep: 4,
   /** The timeline's initial resolution. */
   timelineResolutionMs: 1,
-  /** The timeline's total lanes, its functions, and the lanes for seceded tasks per worker. */
+  /** Rows of the timeline, across all workers. */
   timelineLanes: 16_384,
+  /** Distinct functions in the timeline. */
   timelineFunctions: 1_000,
+  /** Timeline rows per worker for seceded tasks. */
   timelineWaiting: 64,
   /** The tolerated clock difference between the threads of one process. */
   threadClockMs: 1,
   /** If a run's reported end is older than this, the worker's clock is assumed to be wrong. */
   clockErrorMs: 5_000,
-  /** Failures kept, and the characters kept of each text and traceback. */
+  /** Task failures kept for the dashboard. */
   failuresKept: 500,
+  /** Characters kept of a failure's key, error and arguments. */
   failureText: 1_000,
+  /** Characters kept of a failure's traceback. */
   failureTraceback: 4_000,
-  /** Maps, clusters, jobs per cluster, and failed calls per map that a status shows. */
+  /** Maps that a status shows. */
   activityMaps: 100,
+  /** Clusters whose batch jobs a status shows. */
   activityClusters: 100,
+  /** Batch jobs shown per cluster. */
   activityJobs: 1_000,
+  /** Failed calls shown per map. */
   activityFailures: 10,
   /** Failed calls kept across all maps. A map's first `failuresKept` include stack and output. */
   failedCallsKept: 10_000,
   /** The length of the list of long-running tasks, and the minimum running time to appear in it. */
   longRuns: 10,
   longRunMs: 1_000,
-  /** Related tasks or functions, and history lines, in the detail view of a task or worker. */
+  /** Related tasks or functions listed in the detail view of a task or worker. */
   detailTasks: 50,
+  /** History lines in the detail view of a task. */
   detailLines: 200,
-  /** For the graph view: nodes shown, tasks sampled, and inputs examined per task. */
+  /** Nodes shown in the graph view. */
   graphTasks: 300,
+  /** Tasks sampled for the graph view. */
   graphLooked: 100_000,
+  /** Inputs examined per sampled task. */
   graphInputs: 1_000,
   /** Tasks examined between two yields of a long iteration. */
   lookedAtOnce: 1_000,
-  /** Samples kept for the cluster and for each worker, and the initial sampling interval. */
+  /** Metric samples kept for the cluster. */
   historyOfCluster: 600,
+  /** Metric samples kept per worker. */
   historyOfWorker: 120,
+  /** The initial interval between metric samples. */
   historyEveryMs: 1_000,
   /** The depth to which a dump converts map keys to strings. */
   dumpDepth: 16,
@@ -290,7 +316,7 @@ export interface SchedulerOptions {
 
 /** The settings of the scheduler's Python helper process. */
 export interface PythonSettings {
-  /** The executable that the shell starts on demand, or null for no helper. */
+  /** The Python executable to start on demand, or null for no helper. */
   readonly helper: string | null;
   /** True to prefer the helper to workers. */
   readonly isHelperFirst: boolean;

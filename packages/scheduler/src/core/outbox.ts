@@ -1,5 +1,6 @@
-// The core's output, which `step` fills and the shell carries out. Messages are ordered within a link, but
-// not across links. A broadcast uses the same object for each link, so the shell can encode it once.
+// The output of the scheduler's state machine. `step` fills the outbox, and the I/O code (the "shell")
+// carries it out. Messages are ordered within a link (a connection), but not across links. A broadcast uses
+// the same object for each link, so the shell can encode it once.
 import type {
   ClientId,
   PythonException,
@@ -62,7 +63,7 @@ export function mayWaitMs(messages: readonly OutMessage[]): number {
 
 export type OutMessage = SchedulerToWorker | SchedulerToClient;
 
-/** Answer to a parked or direct request; `error` becomes dask's uncaught-error reply. */
+/** The reply to a request. `error` becomes Dask's uncaught-error reply. */
 export type Reply =
   | { requestId: RequestId; reply: unknown }
   | { requestId: RequestId; error: string; raises?: PythonException };

@@ -218,7 +218,7 @@ export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<
   return running;
 }
 
-/** Returns a Python client's pickled run spec, or null for an unknown or native task. */
+/** Returns a Python client's pickled run spec, or null if the task is unknown or came from an acme client. */
 export function runSpec(state: SchedulerState, key: TaskKey): Pickled | null {
   const task = state.tasks.get(key);
   return task?.spec == null || task.spec instanceof Slab ? null : task.spec.payload(task.item);

@@ -1,5 +1,5 @@
-// Timeouts and limits for requests to Python. Retry limits are in the core, and process limits are in the
-// `python` package.
+// Timeouts and limits for requests to Python. Retry limits are in core/limits.ts, and process limits are in
+// the `python` package.
 export const unfoldLimits = Object.freeze({
   /** The size of the cache of names that Python has imported successfully. */
   knownNames: 10_000,

@@ -1,5 +1,6 @@
 // Materializes Dask graphs and plans shuffles, either on a Python worker (through Dask's `run` request) or
-// in the helper process. The core chooses the process and handles retries.
+// in the scheduler's Python helper process. core/features/python/python-work.ts chooses the process and
+// handles retries.
 
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -35,7 +36,7 @@ export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideParts;
   readonly #helper: PythonHelper;
   readonly #known = new KnownNames();
-  /** The names used by each graph that Python has not imported yet. */
+  /** For each graph sent to Python to be checked, the functions and classes that its pickle imports. */
   readonly #unknown = new WeakMap<object, ReadonlySet<string>>();
   readonly #files = new UploadedFiles();
   readonly functions: SchedulerFunctions;
@@ -62,7 +63,10 @@ export class PythonGraphs implements PythonSide {
     for (const file of parts.uploads.follow(keep)) keep(file);
   }
 
-  /** Materializes a single-task graph locally if Python has imported all its names before, else null. */
+  /**
+   * Materializes a single-task graph without Python, provided that Python has already imported all
+   * functions and classes that it uses. Returns null otherwise.
+   */
   quick(message: Message): UnfoldedGraph | null {
     const { expr_ser: folded } = message;
     if (folded instanceof Serialized) message.expr_ser = thinGraph(folded);
@@ -90,7 +94,7 @@ export class PythonGraphs implements PythonSide {
     return outcomes;
   }
 
-  /** Asks the Python worker that the core has chosen to plan a P2P shuffle. */
+  /** Asks the Python worker at the given address to plan a P2P shuffle. */
   async layOut(plan: PlanShuffle, at: string, signal: AbortSignal) {
     const request = { ...layoutFields(plan) };
     const options = { timeoutMs: unfoldLimits.layoutMs, signal };
@@ -125,9 +129,9 @@ async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
   return taken;
 }
 
-// The names that Python has imported successfully. A graph that uses only these can skip the check in
-// Python, which is otherwise needed because a worker drops its connection on a task that it cannot
-// unpickle.
+// The functions and classes that Python has imported successfully. A worker drops its connection if it
+// cannot unpickle a task, so graphs are normally checked in Python first. A graph that uses only these
+// names can skip that check.
 export class KnownNames {
   readonly #names = new Set<string>();
 

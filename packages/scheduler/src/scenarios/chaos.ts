@@ -1,5 +1,5 @@
-// Random peers for testing the scheduler's core. Workers finish, fail, die, steal, lose data and leave,
-// while clients submit, release, cancel and disconnect. A seed makes failures reproducible.
+// Random peers for testing the scheduler's state machine. Workers finish, fail, die, steal, lose data and
+// leave, while clients submit, release, cancel and disconnect. A seed makes failures reproducible.
 import { taskKey } from "@acme/protocol";
 import type { OutMessage } from "../core/index.js";
 import { perform } from "./commands.js";

@@ -206,7 +206,7 @@ const fromClients: Record<string, Handler> = {
     }
     world.fromClient(name, { op: "update-graph", keys, actors: actorsOf(command) ?? [] });
     if (command.options.get("unfold") === "later") return;
-    // Predict the question's id, because it will only be assigned during this step.
+    // Predict the id of the scheduler's request to Python, which is only assigned during this step.
     const others = world.events.filter(({ type }) => type === "materialized").length;
     const questionId = world.state.questions.next + others + 1;
     world.events.push({ type: "materialized", questionId, graph: foreignGraph(command) });

@@ -1,7 +1,10 @@
-// Builds the graphs of scenario commands such as `graph c1 x y(x) z(x,y) want=z`. A graph is native, or
-// with `python` a Dask graph that is materialized at once. `by=x` submits a native graph from the running
-// task x. `template=g:100` sets the template's name and size, `item=50` the size of each task's arguments,
-// and `buffer=50` the size of an array argument.
+// Builds the graphs of scenario commands such as `graph c1 x y(x) z(x,y) want=z`. By default a graph has
+// the format of acme's clients. The options are:
+// - `python`: makes it a Dask graph, which is materialized at once.
+// - `by=x`: submits the graph from the running task x (not with `python`).
+// - `template=g:100`: sets the name and size of the tasks' function.
+// - `item=50`: sets the size of each task's arguments.
+// - `buffer=50`: sets the size of an array argument.
 import {
   type ConstraintSpec,
   type NativeGraph,

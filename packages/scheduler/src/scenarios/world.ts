@@ -1,5 +1,5 @@
-// The test harness around a scheduler core, with named links, a clock and the assigned run ids. It feeds a
-// scenario's events to the core, and prints the output.
+// The test harness around the scheduler's state machine, with named connections ("links"), a clock and the
+// assigned run ids. It feeds in a scenario's events, and prints the output.
 import type { ClientToScheduler, WorkerToScheduler } from "@acme/protocol";
 import {
   clearOutbox,

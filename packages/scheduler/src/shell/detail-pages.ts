@@ -1,5 +1,5 @@
 // Builds the dashboard responses that need requests to workers, or that are computed over several turns of
-// the event loop. Their content comes from the core's view.
+// the event loop. Their content comes from core/view.ts.
 import { AcmeError, type WireValue, workerAddress } from "@acme/protocol";
 import type {
   GraphView,

@@ -1,5 +1,5 @@
 // Moves values between clients and workers through the scheduler (`gather` and `scatter`), without decoding
-// them. Missing replicas are reported to the core.
+// them. Missing replicas are reported, so that the scheduler can update its state.
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcPool } from "@acme/comm";

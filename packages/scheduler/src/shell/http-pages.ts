@@ -1,5 +1,5 @@
 // The scheduler's HTTP routes: the dashboard, its JSON data and Prometheus metrics. Data is read through
-// the core's view, and http.ts handles authentication.
+// core/view.ts, and http.ts handles authentication.
 import type { Ending, Status } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import { daskPages } from "./dask-pages.js";

@@ -1,9 +1,9 @@
-// Fixed limits and timeouts of the scheduler's shell. The core's are in core/limits.ts, and user settings
-// are in SchedulerServerOptions.
+// Fixed limits and timeouts of the scheduler's I/O code. Those of its state machine (the "core") are in
+// core/limits.ts, and user settings are in SchedulerServerOptions.
 const MiB = 2 ** 20;
 
 export const shellLimits = Object.freeze({
-  /** Unsent bytes on a link above which the core is told of a backlog. */
+  /** Unsent bytes on a connection above which a backlog is reported to the core. */
   backlogBytes: MiB,
   /** The send queue limit for a worker without a memory limit. Other workers use their memory limit. */
   unlimitedWorkerQueueBytes: 65_536 * MiB,
@@ -33,11 +33,13 @@ export const shellLimits = Object.freeze({
   workerWatchers: 1_000,
   /** Bytes of uploaded files kept for materializing graphs. */
   uploadBytes: 512 * MiB,
-  /** Workers sampled for the dashboard's profile, and the timeout of its requests to workers. */
+  /** Workers sampled for the dashboard's profile. */
   profileWorkers: 32,
+  /** The timeout of the dashboard's requests to workers. */
   pageAnswerMs: 5_000,
-  /** Concurrent performance reports, and the interval at which they renew the workers' profiling. */
+  /** Performance reports being recorded at once. */
   recordings: 100,
+  /** The interval at which workers are asked to keep profiling during a recording. */
   askForSamplesMs: 5_000,
   /** Lines of a worker's log on its page. */
   pageLogLines: 200,
@@ -73,8 +75,9 @@ export const shellLimits = Object.freeze({
   gzipBytes: 8 * 1024,
   /** How long a JSON response is cached, so that many readers cost no more than one. */
   statusAgeMs: 250,
-  /** A slow response is cached longer, up to `statusAgeMaxMs`, to limit it to this share of the time. */
+  /** The share of the scheduler's time that may go into one JSON page. Slow pages are cached longer to keep to it. */
   answerShare: 0.005,
+  /** The longest time for which a JSON response is cached. */
   statusAgeMaxMs: 1_000,
   /** The maximum interval between idle checks. */
   idleLookMaxMs: 60_000,

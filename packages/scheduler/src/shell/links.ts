@@ -1,5 +1,5 @@
-// Manages the streams of registered workers and clients, by link number. Converts incoming batches to
-// events for the core, and sends the messages in its outbox.
+// Manages the streams ("links") of registered workers and clients. Converts incoming batches to events for
+// the scheduler's state machine (the "core"), and sends the messages that the core produces.
 
 import { connect } from "node:net";
 import { type Connection, type OnLog, parseAddress, Stream } from "@acme/comm";
@@ -78,7 +78,8 @@ export class Links {
     });
     if (peer.kind === "worker") {
       this.#linkOf.set(peer.address, link);
-      // Arguments for all slots are sent at once. The queue only references memory that tasks already hold.
+      // Allow a large send queue, since the arguments for all of a worker's slots are sent at once. This
+      // costs no extra memory, because the queue only references buffers that the tasks already hold.
       connection.allowQueued(peer.memoryBytes);
     }
     this.#open.set(link, { peer, stream, backlogged: false });
@@ -182,7 +183,10 @@ export class Links {
     return messages;
   }
 
-  /** Reads one message. Invalid user input fails only that message, which is null if it needs no reply. */
+  /**
+   * Reads one message. Invalid user input does not close the stream: an invalid graph is returned as
+   * refused, so that its client gets an error, and other invalid messages yield null.
+   */
   #readOne<M>(reader: MessageReader<M>, map: WireMap, link: Link): M | UnknownOp | null {
     try {
       return reader.read(map);

@@ -1,6 +1,6 @@
-// Handlers for administrative requests, such as logs, profiles, plugins and dumps. They read the core's
-// view, query workers, or pass changes to the core. Requests that need Python inside the scheduler are
-// rejected with an explanation.
+// Handlers for administrative requests, such as logs, profiles, plugins and dumps. They read the
+// scheduler's state, query workers, or pass changes to the state machine in ../core. Requests that need
+// Python inside the scheduler are rejected with an explanation.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";

@@ -1,6 +1,6 @@
-// Sends plugins to the connected Python workers and nannies, while the core stores them for later ones.
-// Scheduler plugins would need Python in this process and are rejected, except those that upload files or
-// install packages.
+// Sends plugins to the connected Python workers and nannies, and has them stored for those that connect
+// later. Scheduler plugins would need Python in this process and are rejected, except those that upload
+// files or install packages.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { broadcast, workersThatAnswer } from "./forward.js";

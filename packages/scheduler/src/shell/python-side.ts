@@ -1,5 +1,5 @@
-// Interfaces through which the shell handles pickles and calls Python. The implementations are injected.
-// Without them, the scheduler serves acme peers, and rejects requests that need Python.
+// Interfaces through which the scheduler handles pickles and calls Python. The implementations are
+// injected. Without them, the scheduler serves acme peers, and rejects requests that need Python.
 
 import type { RpcPool, RpcReply } from "@acme/comm";
 import type {
@@ -60,7 +60,7 @@ export interface UnfoldOrder {
   readonly isWhole: boolean;
 }
 
-/** Sends work to the Python process that the core has chosen. Failures reject with an AcmeError. */
+/** Sends work to a given Python worker or to the helper process. Failures reject with an AcmeError. */
 export interface PythonSide {
   readonly settings: PythonSettings;
   /**

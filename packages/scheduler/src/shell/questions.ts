@@ -1,5 +1,5 @@
-// Sends the core's "questions" (graphs to materialize and shuffles to plan) to the Python process that it
-// has chosen, and posts the outcomes back as events.
+// Sends "questions" (graphs to materialize and shuffles to plan) to the Python process that the scheduler's
+// state machine has chosen, and posts the outcomes back to the state machine as events.
 import { isAcmeError, type WorkerAddress } from "@acme/protocol";
 import type { QuestionOrder, SchedulerEvent } from "../core/index.js";
 import type { PythonSide } from "./python-side.js";

@@ -19,7 +19,7 @@ import { type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 import { inSteps } from "./long-replies.js";
 
-/** The parts of a recording that do not come from the core's state. */
+/** The parts of a report's data that do not come from the scheduler's state. */
 export interface RecordingParts extends Pick<Recording, "title" | "startMs" | "code"> {
   readonly loop: Status["loop"];
   readonly workers: readonly WorkerDetails[];

@@ -1,5 +1,6 @@
-// The scheduler's RPC handlers, one per op. Reads are answered from the view, changes are posted to the
-// core as events, and data transfers are forwarded to workers. No handler modifies the state directly.
+// The scheduler's RPC handlers, one per op. Reads are answered by core/view.ts, changes are posted as
+// events to the scheduler's state machine (the "core"), and data transfers are forwarded to workers. No
+// handler modifies the state directly.
 import type { RpcContext, RpcHandler, RpcReply } from "@acme/comm";
 import {
   type ClientId,

@@ -1,5 +1,6 @@
-// A running scheduler: listeners, streams and requests around one core. Uses no signals, no
-// process exit and no environment, because it may live in a thread of someone else's process.
+// A running scheduler: the listeners, streams and request handlers around its state machine (the "core").
+// This file must not use signals, exit the process or read the environment, because it may run in a thread
+// of the user's program.
 import { randomBytes, randomUUID } from "node:crypto";
 import {
   type CommLogEntry,
@@ -350,7 +351,7 @@ class RunningScheduler implements SchedulerServer {
     return [{ type: "measured", busyMs: this.#loop.counters.busyMs }, ...events];
   }
 
-  /** A registration's reply opens its link, so replies come first. */
+  /** Carries out a step's output. Replies go first, because a peer's stream opens with its registration reply. */
   #send(out: Outbox): void {
     for (const reply of out.replies) this.#replies.answer(reply);
     this.#links.sendAll(out.links);

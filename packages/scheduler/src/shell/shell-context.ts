@@ -1,5 +1,6 @@
 // The context that request handlers receive, which exposes the scheduler's components without depending on
-// the server class. Also has helpers that many handlers share.
+// the server class. Also has shared helpers, such as for passing a request to the scheduler's state machine
+// (the "core").
 import { createRequire } from "node:module";
 import type { ParkedReplies, RpcContext, RpcPool, RpcReply, TurnLoop } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";

@@ -1,6 +1,6 @@
 // Pushes progress and worker status updates to subscribed connections. Dask's progress bars subscribe by
-// sending functions to run periodically on the scheduler (`feed`). These are recognized instead of run, and
-// the core computes the same results as Dask's Progress plugins.
+// sending Python functions to run periodically on the scheduler (`feed`). The scheduler recognizes these
+// functions instead of running them, and computes the same results itself.
 import type { Connection, RpcReply } from "@acme/comm";
 import { type Outbox, type SchedulerEvent, type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";

@@ -1,6 +1,7 @@
-// Applies each client's graph updates in order: creates and links the new tasks, and starts the desired
-// ones. A repeated update from an acme client is only acknowledged. Corresponds to Dask's update_graph and
-// _create_taskstate_from_graph.
+// Applies each client's graph updates in order: creates and links the new tasks, and starts those that the
+// client desires. Corresponds to Dask's update_graph and _create_taskstate_from_graph. An update is first
+// validated and converted to a "plan" (graph-plan.ts). A repeated update from an acme client is only
+// acknowledged.
 import { lostInputsReason, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import type { UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -185,7 +186,8 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
   const rank = plan.ranks ?? staticOrder(keys.length, rows);
   if (rank === null) throw new BadGraph("its dependencies contain a cycle");
   const base = state.nextOrder;
-  // Copying the keys of a large graph saves little, because the string they retain is mostly other keys.
+  // A key may be a slice that keeps a much larger string in memory, so copy the keys of a small graph. In a
+  // large graph that string consists mostly of other keys, so copying would save little.
   const isSmall = keys.length <= coreLimits.keysCopied;
   const finder = new GroupFinder(state);
   const tasks: (Task | null)[] = new Array(keys.length).fill(null);
@@ -240,7 +242,10 @@ function nestedOrder(parent: Task, { keys, part }: GraphPlan): number {
   return parent.order - nestedStep(of) * (of - before);
 }
 
-/** Marks a subtask and, unlike Dask, adds its parent's priority, or other parents would all start first. */
+/**
+ * Marks a task as submitted by another task. Unlike in Dask, it also inherits its parent's priority.
+ * Otherwise all other high-priority parents would start before any of their subtasks.
+ */
 function nest(task: Task, parent: Task): void {
   task.flags |= flag.nested;
   if (isNative(task) && !isSet(parent, flag.postponed)) task.userPriority += parent.userPriority;

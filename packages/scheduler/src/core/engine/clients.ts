@@ -1,6 +1,7 @@
 // Registers and removes clients, and handles their stream messages, like Dask's add_client and client
-// handlers. A step processes a limited number of keys, so that releasing a million tasks does not block
-// other clients. The rest is queued in order per client, for steps that follow immediately.
+// handlers. Each scheduler step (one batch of events) has a budget of keys, so that releasing a million
+// tasks does not block other clients. The rest is queued in order per client, for steps that follow
+// immediately.
 
 import {
   acmeProtocol,
@@ -178,7 +179,7 @@ type Handler<Op extends ClientToScheduler["op"]> = (
   message: Message<Op>,
 ) => void;
 
-/** Messages that are not listed here are passed to the features. */
+/** The message handlers. Other messages go to the handlers in ../features. */
 const handlers: { [Op in ClientToScheduler["op"]]?: Handler<Op> } = {
   "update-graph": receiveGraph,
   "client-desires-keys": desireKeys,
@@ -382,8 +383,8 @@ function wait(turn: Turn, client: ClientState, pending: Pending): void {
 
 /**
  * Splits a long list of keys into several messages. (Graphs are split later, when they are applied.)
- * Cancellation starts with the last keys, which are still waiting, so that they do not start in the slots
- * freed by the first.
+ * Cancellations are handled last part first. The first tasks are the running ones, and cancelling them
+ * first would let the waiting tasks start.
  */
 function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] {
   const isCancel = message.op === "cancel-keys";

@@ -54,7 +54,10 @@ export function firstOf<T extends object>(relation: Relation<T>): T | null {
   return Array.isArray(relation) ? (relation[0] as T) : relation;
 }
 
-/** Sets up to this size are iterated as arrays: V8 allocates per item in a loop that sees both types. */
+/**
+ * Sets up to this size are copied to arrays for iteration. A loop that sees both Sets and arrays is slow,
+ * because V8 then allocates an object per item.
+ */
 const copiedMax = 1_000;
 
 /** The items to loop over. The relation must not change meanwhile: see {@link copyOf}. */

@@ -1,5 +1,6 @@
-// Creates and removes tasks, along with their groups, prefixes and constraints. Tasks with one prefix share
-// a duration estimate, as with Dask's TaskPrefix. A new task is `released` until the caller starts it.
+// Creates and removes tasks, along with their groups, prefixes and constraints (restrictions on where they
+// may run). Tasks with one prefix share a duration estimate, as with Dask's TaskPrefix. A new task is
+// `released` until the caller starts it.
 
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
@@ -63,7 +64,7 @@ export function bornInMemory(turn: Turn, key: TaskKey): Task {
   return task;
 }
 
-/** Removes a task, and any group, constraint or template that only it used. */
+/** Removes a task, and any group, constraint or function template that no other task uses. */
 export function dropTask(state: EngineState, task: Task): void {
   state.tasks.delete(task);
   if (isSet(task, flag.actor)) state.actors.delete(task);

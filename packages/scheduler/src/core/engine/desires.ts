@@ -34,7 +34,7 @@ export function report(turn: Turn, client: ClientState, task: Task): void {
 
 type KeyInMemory = Extract<SchedulerToClient, { op: "key-in-memory" }>;
 
-/** Includes the size of a large value for acme clients, which need it to judge the cost of a future. */
+/** Builds a `key-in-memory` message. acme clients also get the size of a large value, to judge its cost. */
 export function inMemoryMessage(task: Task, client: ClientState): KeyInMemory {
   const message: KeyInMemory = { op: "key-in-memory", key: task.wire };
   if (client.acme > 0 && task.nbytes >= coreLimits.locatedBytes) message.nbytes = task.nbytes;

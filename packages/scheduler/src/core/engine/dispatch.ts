@@ -1,5 +1,5 @@
-// Moves a task to `processing` and sends it to the worker chosen by policy/place.ts, along with a run id
-// and, if necessary, its template.
+// Moves a task to `processing` and sends it to the worker chosen by policy/place.ts. The task's "template"
+// (its function and shared arguments) is sent first, unless the worker has it cached.
 import {
   assert,
   Pickled,
@@ -79,8 +79,9 @@ function holders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, stri
   return found;
 }
 
-// Lists only a few replicas, since the worker asks again if they all fail, and only the worker itself if it
-// has the value. The selection rotates, so that no single holder serves every request.
+// Returns the addresses from which a worker can get an input: its own if it has the value, and otherwise
+// those of a few holders. The worker asks again if they all fail. The selection rotates, so that no single
+// holder serves every request.
 function addresses(input: Task, reader: WorkerState, from: number): string[] {
   if (has(input.whoHas, reader)) return [reader.address];
   return someFrom(input.whoHas, from, coreLimits.fetchPlaces).map(({ address }) => address);

@@ -83,7 +83,8 @@ function waitingFor(input: Task, worker: WorkerState): Task[] {
 }
 
 function placeAgain(turn: Turn, task: Task): void {
-  // Clear the suspect flag, or the task would again be placed on any empty worker.
+  // A task that is suspected of killing a worker goes to any empty worker. Clear that flag, so that the
+  // task can go to the worker that holds its input.
   task.flags &= ~flag.suspect;
   recommend(turn, task, "released");
 }

@@ -86,7 +86,8 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   const { formerRuns } = turn.state;
   const run = formerRuns.size === 0 ? undefined : formerRuns.get(key);
   if (run === undefined) return null;
-  // If the run has ended, even an older worker answers `compute-task` with its stored result.
+  // Workers of older releases cannot resume a run without `free-keys`, so drop it first. That is not needed
+  // if the run has ended, since they then answer `compute-task` with the stored result.
   if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
   if (run.isDropped) flushFreed(turn);
   // Keep the record if its worker is not ready yet, because that worker may still steal the task back.

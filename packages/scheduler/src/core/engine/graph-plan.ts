@@ -1,6 +1,9 @@
-// Validates native graphs and converts them to a GraphPlan, before any state changes. Also splits large
-// plans into parts, in execution order, omitting tasks that no desired key needs. Tasks needed by later
-// parts are kept alive and started immediately, so that the last part costs no more than the first.
+// Validates the graphs of acme clients and converts them to a GraphPlan, before any state changes. A
+// "template" is a function with its shared arguments, and a "slab" holds the arguments of many tasks.
+//
+// Also splits large plans into parts, in execution order, omitting tasks that no desired key needs. Tasks
+// needed by later parts are kept alive and started immediately, so that the last part costs no more than
+// the first.
 
 import {
   type DependencyRows,

@@ -111,7 +111,7 @@ export function takeUpRuns(turn: Turn, worker: WorkerState): void {
   }
 }
 
-/** Sends a ready task to the worker that is running it. Tasks that become ready later use placement. */
+/** Sends a ready task to the worker already running it. policy/place.ts handles tasks that become ready later. */
 function takeUp(turn: Turn, task: Task): void {
   const { state, processing } = task;
   if (state === "queued" || state === "no-worker") {

@@ -1,6 +1,7 @@
-// The scheduler's data model of tasks, workers and clients, like Dask's TaskState, WorkerState and
-// ClientState. There may be millions of tasks, so each task field is one word, and rarely used fields are
-// in `rare`.
+// The scheduler's tasks, workers and clients, like Dask's TaskState, WorkerState and ClientState. There may
+// be millions of tasks, so each task field is one word, and rarely used fields are in `rare`.
+// A "step" handles one batch of events. A worker's "window" is the work sent to it that has not finished. A
+// "template" is a function with its shared arguments, and a "slab" holds the run specs of many tasks.
 import {
   type ClientId,
   type ClientToScheduler,
@@ -179,7 +180,6 @@ export class Task {
     this.constraint = constraint;
   }
 
-  /** The key as messages carry it. */
   get wire(): WireKey {
     return wireKey(this.key);
   }
@@ -247,9 +247,9 @@ export class WorkerState {
   bucket = -1;
   /** The templates cached on the worker, by content id, least recently used first. */
   templates: Map<string, KnownTemplate> = new Map();
-  /** True if the worker is leaving deliberately, so that its tasks do not become suspects. */
+  /** True if the worker is leaving deliberately, so that its tasks are not suspected of killing it. */
   leaving = false;
-  /** A suspect that gets this worker to itself. */
+  /** A task suspected of killing a worker, which gets this worker to itself. */
   reservedFor: Task | null = null;
   /** The number of pending steal requests for which this worker is the thief. */
   stealsComing = 0;
@@ -283,7 +283,7 @@ type WorkerFacts = Pick<
 export interface GraphPlan {
   readonly keys: readonly TaskKey[];
   readonly externals: readonly TaskKey[];
-  /** Indices below `keys.length` are keys, the others externals. */
+  /** The tasks' dependencies. Indices below `keys.length` refer to `keys`, and the rest to `externals`. */
   readonly rows: DependencyRows | null;
   readonly desired: readonly number[] | "all";
   /** Each task's position in the execution order, or null if not computed yet. */
@@ -294,7 +294,7 @@ export interface GraphPlan {
   readonly isAgain?: boolean;
   /** The running task that submitted the graph. */
   readonly submittedBy?: TaskKey | undefined;
-  /** For a part: tasks `held` for later parts, the size `of` the graph, and the tasks `before` it. */
+  /** Set for one part of a graph. Later parts need the `held` tasks; `of` counts all tasks, `before` earlier ones. */
   readonly part?: {
     readonly held: readonly number[];
     readonly of: number;
@@ -316,7 +316,7 @@ export interface GraphCut {
   readonly order: Uint32Array;
   /** Each task's position in `order`, or `nowhere` if the task is not needed. */
   readonly placeOf: Uint32Array;
-  /** For each position, that of its last dependent, or itself. Null if the graph has no edges. */
+  /** Maps each position to its last dependent's position (its own if it has none). Null without edges. */
   readonly lastUse: Uint32Array | null;
   /** Needed tasks outside of the graph. */
   readonly externals: readonly TaskKey[];
@@ -357,7 +357,7 @@ export class ClientState {
   departed = false;
   /** A placeholder client that keeps tasks alive for the later parts of a large graph. */
   hold: ClientState | null = null;
-  /** Unsent bytes on the client's connection, as last reported by the shell. */
+  /** Unsent bytes on the client's connection, as last reported. */
   backlogBytes = 0;
 
   constructor(id: ClientId) {
@@ -448,7 +448,7 @@ function annotationsOf(spec: ConstraintSpec): Map<string, unknown> {
 export class Buckets {
   sets: Set<WorkerState>[] = Array.from({ length: sixteenths + 1 }, () => new Set());
   size = 0;
-  /** The last worker to finish a task, unless it has since returned one. It may be busy again. */
+  /** The last worker to finish a task; it may be busy again. Cleared if a task leaves it unfinished. */
   recent: WorkerState | null = null;
 }
 
@@ -460,7 +460,7 @@ export interface Level {
 }
 
 export class ReadyQueue {
-  /** One level per user priority, highest first. A heap, since each task may have its own. */
+  /** One level per user priority, highest first. It is a heap because every task may have a different priority. */
   levels = new PriorityHeap<Level>();
   levelOf: Map<number, Level> = new Map();
   /** The number of queued tasks, excluding stale entries. */

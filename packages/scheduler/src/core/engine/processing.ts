@@ -67,13 +67,13 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
   return worker;
 }
 
-/** Ends a worker's reservation for a suspect, and triggers placement of the waiting tasks. */
+/** Ends a worker's reservation for a task that had to run alone, and triggers placement of the waiting tasks. */
 export function unreserve(turn: Turn, worker: WorkerState): void {
   worker.reservedFor = null;
   turn.workersChanged = true;
 }
 
-/** Frees a seceded task's share of the window. The task keeps running, and keeps its resources. */
+/** Removes a seceded task from its worker's thread load. The task keeps running, and keeps its resources. */
 export function secede(turn: Turn, task: Task): void {
   const processing = task.processing;
   if (processing === null || processing.longRunning) return;

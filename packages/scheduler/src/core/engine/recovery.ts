@@ -15,7 +15,10 @@ import { freeKey, type Turn, wakeBy } from "./turn.js";
 
 const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.heldValuesMs;
 
-/** Starts settling when a peer of an earlier scheduler connects. Only once, before any task finishes. */
+/**
+ * Starts settling when a peer of an earlier scheduler connects. Does nothing if settling has started
+ * before, or if a task has already finished.
+ */
 export function beginSettling(turn: Turn): void {
   const { recovery, counters } = turn.state;
   if (recovery.settledAtMs > 0 || counters.finished > 0 || turn.nowMs >= endMs(turn)) return;

@@ -25,8 +25,8 @@ const livesOn = (state: EngineState, task: Task, worker: WorkerState): boolean =
   isSet(task, flag.actor) && state.actors.get(task) === worker;
 
 /**
- * Checks whether a worker has the language in which a value was created. Other workers hold a converted
- * copy, which may have lost information and so cannot replace the last original.
+ * Checks whether a worker runs the language (Python or JavaScript) in which a value was created. Other
+ * workers hold a converted copy, which may have lost information and so cannot replace the last original.
  */
 export const isOriginal = (task: Task, { lang }: WorkerState): boolean =>
   (task.constraint.spec.lang ?? lang) === lang;
@@ -55,8 +55,9 @@ export function setBytes(task: Task, bytes: number): void {
 }
 
 /**
- * Records a task with several replicas if one is on a Python worker; acme workers manage their own copies.
- * From the third replica on, only the newest needs checking.
+ * Adds a task to `replicated`, so that the memory manager can drop surplus copies from Python workers; acme
+ * workers manage their own copies. With the second replica, either holder may be a Python worker. After
+ * that, the earlier holders have already been checked.
  */
 function noteReplicated(turn: Turn, task: Task, latest: WorkerState): void {
   const copies = sizeOf(task.whoHas);

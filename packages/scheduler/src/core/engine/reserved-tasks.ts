@@ -19,7 +19,10 @@ export function noteRunningJobs(turn: Turn, { jobs, job, started = [] }: Running
   if (job !== undefined) reserve(turn, job, started.map(taskKey));
 }
 
-/** Reserves the tasks of a worker removed for missing heartbeats. A closed connection means it died. */
+/**
+ * Holds back the started tasks of a worker that was removed for missing heartbeats. A worker that was heard
+ * from recently has died instead, so its tasks can be retried at once.
+ */
 export function reserveIfSilent(turn: Turn, worker: WorkerState, started: readonly Task[]): void {
   if (turn.nowMs - worker.lastSeenMs < coreLimits.silentMs) return;
   const keys = started.map(({ key }) => key);
@@ -40,7 +43,8 @@ export function noteReturn({ state, nowMs }: Turn, worker: WorkerState): void {
     reservation.untilMs = Math.min(reservation.untilMs, nowMs + coreLimits.reservedTasksMs);
   }
   for (const key of worker.broughtRuns) {
-    // The task did not kill its worker after all, and a suspect would be restarted in isolation.
+    // The task did not kill its worker after all. Clear the suspect flag, or the task would be restarted in
+    // isolation instead of continuing.
     const task = state.reserved.has(key) ? state.tasks.get(key) : undefined;
     if (task?.state === "no-worker") task.flags &= ~flag.suspect;
   }

@@ -1,6 +1,6 @@
-// Handles changes to restrictions and resources, and tasks without an eligible worker. Clients are warned
-// if their tasks need another language, or if no worker will ever start. Such tasks fail after Dask's
-// no-workers-timeout, if that is set.
+// Handles changes to restrictions and resources, and tasks without an eligible worker. Tasks with equal
+// restrictions share a "constraint". Clients are warned if their tasks need a worker of another language,
+// or if no worker will ever start. Such tasks fail after Dask's no-workers-timeout, if that is set.
 import { taskKey, type WireKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -50,7 +50,7 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
     turn.state,
     workers === null ? spec : { ...spec, workers: [...workers] },
   );
-  // The output of a shuffle can run nowhere else.
+  // Make the restriction strict, because a shuffle's output task can run only where its partition is.
   task.flags &= ~flag.loose;
   const before = task.constraint;
   if (next === before) return;

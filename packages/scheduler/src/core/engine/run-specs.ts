@@ -1,5 +1,6 @@
-// Stores run specs as opaque bytes. Similar tasks from acme clients share a template, and their arguments
-// are packed into one buffer, called a slab. Tasks from Python clients have one pickle each.
+// Stores run specs as opaque bytes. Similar tasks from acme clients share a "template" (their function and
+// common arguments), and their own arguments are packed into one buffer, called a "slab". Tasks from Python
+// clients have one pickle each.
 import {
   type PayloadHeader,
   Pickled,

@@ -1,6 +1,6 @@
-// The engine's state: tables, indexes, counters, and recent transitions and log lines. Only the core
-// modifies it, and other code reads it through `view.ts`. Features add their own state in
-// features/table.ts.
+// The scheduler's central state: tables, indexes, counters, and recent transitions and log lines. Only code
+// under core/ modifies it, and other code reads it through `view.ts`. Features such as locks and shuffles
+// add their own state in features/table.ts.
 import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
@@ -48,13 +48,13 @@ export class EngineState {
   templates: Map<string, Template> = new Map();
   /** Workers with room, by how full they are, per language. */
   open: Map<string, Buckets> = new Map();
-  /** Constraints whose queue holds tasks. */
+  /** The constraints (sets of task restrictions) whose queues hold tasks. */
   queued: Set<Constraint> = new Set();
   /** Constraints without an eligible worker, with the next check time and the clients already warned. */
   unserved: Map<Constraint, { lookMs: number; informed: Set<ClientState> }> = new Map();
-  /** The local queues of all workers. */
+  /** The queues of tasks that wait in the scheduler for one particular worker. */
   localQueues: Set<ReadyQueue> = new Set();
-  /** Workers with more tasks in their windows than can run at once. */
+  /** Workers that have been sent more tasks than they can run at once. */
   oversubscribed: Set<WorkerState> = new Set();
   /** Workers whose load or queues have changed since the last placement. */
   changedWorkers: Set<WorkerState> = new Set();
@@ -78,7 +78,7 @@ export class EngineState {
   reserved: Map<TaskKey, { readonly job: string; untilMs: number }> = new Map();
   /** State recovered from an earlier scheduler. */
   recovery = new Recovery();
-  /** Suspects that wait for a worker of their own. */
+  /** Tasks suspected of killing a worker, which wait for a worker of their own. */
   alone: Set<Task> = new Set();
   /** All known actors, each with its host worker, or null if it has none. */
   actors: Map<Task, WorkerState | null> = new Map();
@@ -136,7 +136,7 @@ function settingsOf(options: SchedulerOptions) {
 class Counters {
   /** Live tasks by the code of their state. */
   tasks: number[] = new Array<number>(stateNames.length).fill(0);
-  /** How often each edge was taken: from × 8 + to, in the order of `stateNames`. */
+  /** How often each state transition occurred, at index from × 8 + to, in the order of `stateNames`. */
   edges: number[] = new Array<number>(64).fill(0);
   transitions = 0;
   finished = 0;
@@ -262,7 +262,7 @@ export interface HeldValue {
 }
 
 export class Recovery {
-  /** Clients wait until this time for workers to reconnect. 0 until an earlier scheduler's peer connects. */
+  /** Clients wait until this time for workers to reconnect after a restart. 0 if no restart has been detected. */
   settledAtMs = 0;
   held: Map<TaskKey, HeldValue> = new Map();
   /** Server ids of the workers seen so far. Results that they report later belong to this scheduler. */

@@ -1,5 +1,6 @@
-// The engine's entry point, which turns a batch of events into outgoing messages and instructions. Handlers
-// record facts in order, and decisions that involve many tasks are made once at the end.
+// The entry point of the scheduler's state machine, which does no I/O. A "step" turns a batch of events
+// into outgoing messages and instructions. Handlers record facts in order, and decisions that involve many
+// tasks are made once at the end.
 //
 // Suggested reading order: model.ts, state.ts and turn.ts (data); clients.ts and apply-graph.ts
 // (submission); task-states.ts and transitions.ts (task lifecycle); ../policy and dispatch.ts (placement);

@@ -114,7 +114,8 @@ function toWaiting(turn: Turn, task: Task): void {
   task.waitingOn = 0;
   for (const dependency of each(task.dependencies)) {
     dependency.waiters += 1;
-    // Test the state, not `whoHas`: a dependency that just lost its last replica is counted on release.
+    // Test the state, not `whoHas`. A dependency that has just lost its last replica is still in `memory`,
+    // and `fromMemory` will increment `waitingOn` when it is released.
     if (dependency.state === "memory") continue;
     task.waitingOn += 1;
     if (dependency.state === "released" || dependency.state === "erred") {
@@ -383,7 +384,8 @@ export function retry(turn: Turn, failed: readonly Task[]): Set<Task> {
     }
     if (isRoot && task.state === "erred") roots.push(task);
   }
-  // A recommendation would be ignored, because a root is not needed until its dependents wait again.
+  // Transition the root causes directly. A recommendation is ignored for a task that nothing needs, and
+  // their dependents need them only once they are waiting again.
   for (const task of roots) transition(turn, task, "waiting");
   runTransitions(turn);
   for (const task of roots) if (isActive(task.state)) recommendRelease(turn, task);

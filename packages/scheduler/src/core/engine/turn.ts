@@ -1,6 +1,6 @@
-// A Turn is the context of one `step` call: the state, outbox, time and current stimulus. This file also
-// defines the feature hooks, and the helpers that send all messages. Messages to a disconnected peer are
-// dropped.
+// A Turn is the context of one `step` call: the state, outgoing messages, time and current stimulus. This
+// file also defines the hooks through which the engine (basic task scheduling) calls the features (locks,
+// shuffles and so on), and the helpers that send all messages. Messages to a disconnected peer are dropped.
 
 import {
   type ClientToScheduler,
@@ -72,7 +72,7 @@ export class Turn<State extends FullState = FullState> {
   readonly state: State;
   readonly out: Outbox;
   readonly nowMs: number;
-  /** Names the cause in messages and in the story. */
+  /** The id of the current cause, included in messages and in the log of transitions. */
   stimulus: StimulusId = "" as StimulusId;
   /** Tasks with a recommended state, applied last in, first out (transitions.ts). */
   readonly recommended: Task[] = [];
@@ -82,7 +82,7 @@ export class Turn<State extends FullState = FullState> {
   touched: Task[] | null = null;
   /** Bytes of inline results given to each client in this step. */
   readonly inlined: Map<ClientState, number> = new Map();
-  /** Tasks dispatched in this step whose dependents may be sent ahead as a chain. */
+  /** Tasks dispatched in this step whose dependents may be sent to the same worker early (policy/chains.ts). */
   readonly leaders: Task[] = [];
   /** This step's remaining budgets: keys of client messages, and task placements. */
   keysLeft: number;
@@ -162,7 +162,7 @@ export function wakeBy(turn: Turn, atMs: number): void {
   if (atMs < turn.out.wakeAtMs) turn.out.wakeAtMs = atMs;
 }
 
-/** Sends a request to a peer through the shell. Returns the call id that will identify the reply. */
+/** Queues an RPC request to a peer. Returns the call id that will identify the reply. */
 export function call(
   turn: Turn,
   address: string,

@@ -104,7 +104,7 @@ function tooOld(who: "worker" | "client", dask: string | null): string | null {
   );
 }
 
-/** Returns the package versions of the first Python worker, or else client, that reported any. */
+/** Returns the package versions of the first Python worker that reported any, falling back to the clients. */
 export function sharedPackages(state: EngineState): Packages | null {
   for (const { acme, versions } of state.workers.values()) {
     if (acme === 0 && versions.packages != null) return versions.packages;

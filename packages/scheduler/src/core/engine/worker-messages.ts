@@ -1,6 +1,9 @@
 // Handles workers' stream messages and heartbeats, and detects unresponsive workers. Handlers check that a
 // message refers to the current attempt, and tell the worker to drop stale results. Corresponds to Dask's
 // worker stream handlers, heartbeat_worker and check_worker_ttl.
+//
+// A task is "sent ahead" if it goes to a worker that is still computing its inputs. To "recall" the task is
+// to take it back (see policy/chains.ts).
 import { type TaskKey, taskKey, type WireKey, type WorkerToScheduler } from "@acme/protocol";
 import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -83,7 +86,8 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
     recommend(turn, task, "released");
   } else {
     if (task.state === "waiting") finishedTooLate(turn, task);
-    // If the task has since been sent ahead to this worker, freeing the stale result also revokes it.
+    // Freeing the stale result would also cancel the task if it has since been sent ahead to this worker,
+    // so recall it in that case.
     if (turn.state.ahead.get(task) === worker) recall(turn, task);
     else freeKey(turn, worker, key);
   }
@@ -115,9 +119,9 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
 }
 
 /**
- * Recalls a task that was sent ahead if its worker reports on it too early. Its inputs are not ready, so
- * the worker must have resumed an earlier run. Reports are ignored until the task is processing, so it is
- * resent when ready.
+ * Recalls a task that was sent ahead if its worker reports on it before its inputs are ready. The worker
+ * must then have resumed an earlier run. The scheduler cannot accept reports for a waiting task, so it
+ * sends the task again once it is ready.
  */
 function recallEarlierRun(turn: Turn, worker: WorkerState, task: Task, runId: number): boolean {
   if (task.runId !== runId || turn.state.ahead.get(task) !== worker) return false;
@@ -163,7 +167,8 @@ function longRunning(turn: Turn, worker: WorkerState, message: Message<"long-run
   const task = turn.state.tasks.get(taskKey(message.key));
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.processing?.worker !== worker || task.runId !== message.run_id) return;
-  // Do not record the duration so far. Such tasks would look short, be prefetched, and each hold a thread.
+  // Do not record the time until seceding as the task's duration. Such tasks would then look short, so many
+  // would be sent to one worker, where each would hold a thread.
   secede(turn, task);
 }
 
@@ -256,9 +261,9 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
 }
 
 /**
- * Asks the shell to probe the machines of workers that have missed heartbeats. A network failure does not
- * close connections, and TCP gives up only after about 15 minutes. If a worker is merely busy or suspended,
- * its machine still responds.
+ * Requests a network probe of the machines of workers that have missed heartbeats. A network failure does
+ * not close connections, and TCP gives up only after about 15 minutes. If a worker is merely busy or
+ * suspended, its machine still responds.
  */
 export function probeSilent(turn: Turn): void {
   const { state, nowMs } = turn;

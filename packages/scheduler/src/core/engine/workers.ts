@@ -190,7 +190,7 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
 }
 
 interface Removal {
-  /** True if the worker left deliberately, so that its tasks do not become suspects. */
+  /** True if the worker left deliberately, so that its tasks are not suspected of killing it. */
   expected: boolean;
   reason: string;
 }
@@ -265,8 +265,8 @@ export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void
     if (isUnique(turn, task)) rescues.set(task, { askedMs: 0 });
   }
   if (way.own) return;
-  // This retirement is final, as the job is near its time limit. Tell the worker, since a new scheduler
-  // would not know.
+  // These options are used for a job near its time limit, whose workers must never resume work. Tell the
+  // worker, so that it keeps draining even if the scheduler is restarted or replaced.
   const isFinal = way.drain && way.untaken === "wait" && worker.acme > 0;
   toWorker(turn, worker, {
     op: "worker-status-change",
@@ -383,7 +383,10 @@ export function unregister(turn: Turn, requestId: RequestId, { address }: Unregi
   reply(turn, requestId, "OK");
 }
 
-/** Only Python workers get their own topic, so that a large acme cluster does not evict other topics. */
+/**
+ * Publishes a worker event. Only Python workers also get an event topic of their own: the number of topics
+ * is limited, and a large acme cluster would push users' topics out of the event log.
+ */
 function announceWorker(
   turn: Turn,
   worker: WorkerState,

@@ -1,4 +1,4 @@
-// Routes a peer's reply to the feature whose parked (pending) request is waiting for it.
+// Routes a peer's RPC reply to the pending ("parked") request that waits for it, such as a restart.
 
 import type { TurnWith } from "../engine/turn.js";
 import type { CallAnswer } from "../outbox.js";

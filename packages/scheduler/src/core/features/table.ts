@@ -1,5 +1,6 @@
-// Connects the features to the engine, by listing the handlers of each hook, event and request in call
-// order. To add a feature, write its file, list its functions here, and add its fields to SchedulerState.
+// Connects the "features" (locks, shuffles, dashboard records and so on) to the "engine" (basic task
+// scheduling), by listing the handlers of each hook, event and request in call order. To add a feature,
+// write its file, list its functions here, and add its fields to SchedulerState.
 import { type ExtensionRequest, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";

@@ -119,7 +119,7 @@ export class Extensions {
   locks: Map<Name, string[]> = new Map();
   lockHolders: Map<string, LockHolder> = new Map();
   datasets: Map<Name, Dataset> = new Map();
-  /** Flush markers that arrived on a client's stream before their request. */
+  /** Flush markers (see coordination/datasets.ts) that arrived on a client's stream before their request. */
   flushed: Map<string, ClientId> = new Map();
   /** Requests that wait for their flush marker. */
   flushing: Map<string, RequestId> = new Map();
@@ -131,7 +131,7 @@ export class Extensions {
   heldItems = 0;
 }
 
-/** The deadline heap is rebuilt when it exceeds twice the number of waiting requests by this much. */
+/** The deadline heap is rebuilt when it has more than `2 * waiting.size + staleMax` entries. */
 const staleMax = 1_000;
 
 export function askedOf(turn: Turn, requestId: RequestId, request: ExtensionRequest): Waiting {

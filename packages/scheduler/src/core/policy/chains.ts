@@ -58,7 +58,7 @@ const nextOf = (task: Task): Task | null =>
 
 function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
   if (task.state !== "waiting" || isSet(task, neverAhead) || !isNative(task)) return false;
-  // Skip tasks with large arguments, because the window accounts for a chain's time but not its bytes.
+  // Skip tasks with large arguments, because the prefetch limits (window.ts) do not count a chain's bytes.
   if (specBytes(task) > policyLimits.prefetchBytes / policyLimits.prefetchTasks) return false;
   if (state.ahead.has(task) || sizeOf(task.dependencies) > policyLimits.fanIn) return false;
   for (const input of each(task.dependencies)) {

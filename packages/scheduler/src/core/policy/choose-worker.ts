@@ -1,5 +1,5 @@
-// Chooses the worker for a ready non-root task: the one where it would start first. Corresponds to Dask's
-// decide_worker.
+// Chooses the worker on which a ready task would start first, like Dask's decide_worker. Root tasks (those
+// with no or few inputs) do not come here, because they wait in a shared queue.
 import { each, someFrom } from "../engine/collections.js";
 import { type Constraint, flag, isSet, type Task, type WorkerState } from "../engine/model.js";
 import { type EngineState, randomBelow } from "../engine/state.js";
@@ -9,7 +9,7 @@ import { sendingUs } from "./estimates.js";
 import { policyLimits } from "./limits.js";
 import { hasIdleThread, openWorker } from "./open-workers.js";
 
-/** Returns the best worker, or null if none is eligible or all are reserved for suspect tasks. */
+/** Returns the best worker, or null if none is eligible or all are reserved for tasks that must run alone. */
 export function chooseWorker(state: EngineState, task: Task): WorkerState | null {
   if (isSet(task, flag.actor)) return cheapest(state, task, withFewestActors(state, task));
   const holders = mainHolders(state, task);

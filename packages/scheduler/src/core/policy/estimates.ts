@@ -69,8 +69,8 @@ export function followingUs(task: Task, tasks: number = policyLimits.lookahead):
 
 function shareUs(task: Task, next: Task, tasks: number): number {
   if (next.state !== "waiting" || next.constraint !== task.constraint) return 0;
-  // Ignore a join of unknown duration. The guess would throttle all its inputs before it could be
-  // corrected.
+  // Ignore a dependent of unknown duration that waits for several inputs. A guess that is too high would
+  // slow the dispatch of all its inputs, and cannot be corrected until they have all run.
   if (next.waitingOn > 1 && !isKnown(next)) return 0;
   return Math.floor((durationUs(next) + followingUs(next, tasks - 1)) / sizeOf(next.dependencies));
 }
@@ -78,7 +78,7 @@ function shareUs(task: Task, next: Task, tasks: number): number {
 export const bytesOf = (task: Task): number =>
   task.nbytes >= 0 ? task.nbytes : coreLimits.unknownBytes;
 
-/** Returns the bytes sent with a native task: its arguments, plus its share of the template. */
+/** Returns the bytes sent with an acme client's task: its own arguments, plus its share of the function's size. */
 export function specBytes({ spec, item }: Task): number {
   if (!(spec instanceof Slab)) return 0;
   const { bytes, tasks } = spec.templateAt(item);

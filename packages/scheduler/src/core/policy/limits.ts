@@ -1,5 +1,9 @@
 // The constants of the scheduling policy. scheduling-cases.test.ts shows how changing one affects the known
 // hard cases.
+//
+// A worker's "window" holds the unfinished tasks sent to it (window.ts). A "root task" has no or few
+// inputs. A "range" is a run of root tasks whose results feed the same task (ranges.ts). A "chain" is a
+// sequence of dependent tasks that is sent to one worker in advance (chains.ts).
 const MiB = 2 ** 20;
 
 export const policyLimits = Object.freeze({

@@ -1,6 +1,6 @@
-// Indexes the "open" workers, which have room for a root task, so that the least loaded is found without a
-// scan. Bucket 0 holds idle workers, and bucket n those whose window is up to n/16 full. Corresponds to
-// Dask's idle and saturated sets.
+// Indexes the "open" workers, which have room for a root task (a task with no or few inputs), so that the
+// least loaded is found without a scan. Bucket 0 holds idle workers, and bucket n those whose prefetch
+// window (window.ts) is up to n/16 full. Corresponds to Dask's idle and saturated sets.
 import { getOrInsert } from "@acme/runtime/values";
 import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
@@ -16,8 +16,9 @@ export const hasIdleThread = (worker: WorkerState): boolean =>
   worker.busySlots < worker.nthreads && worker.stealsComing === 0;
 
 /**
- * Returns a worker's window depth for root tasks. A stalled worker gets only one extra window. Without that
- * limit, a slow network would let all root tasks run before any result is consumed.
+ * Returns the factor by which a worker's window is enlarged for root tasks. A stalled worker, which is idle
+ * while an input is overdue, gets extra room, but only a limited amount. Otherwise a slow network would let
+ * all root tasks run before any result is consumed.
  */
 export const rootDepth = (worker: WorkerState): number =>
   worker.stalled ? policyLimits.prefetchDepth : 1;

@@ -129,9 +129,10 @@ function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean 
 }
 
 /**
- * Returns the window depth for a task. Consumers of results get a deeper window than producers, so that
- * they overtake the producers and their inputs are fetched early. A stalled worker gets all its consumers,
- * because the scheduler cannot tell which of them can run.
+ * Returns the factor by which the window is enlarged for a task. Consumers of results get more room than
+ * producers, so that they overtake the producers and their inputs are fetched early. A stalled worker (idle
+ * while an input is overdue) gets all its consumers, because the scheduler cannot tell which of them can
+ * run.
  */
 function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
   if (isRoot(state, task) || growthBytes(task) >= largestBytes) return rootDepth(worker);

@@ -1,6 +1,6 @@
-// Priority queues of ready tasks. Each constraint has a shared queue of root tasks, and a local queue for
-// each worker with tasks waiting for it. A queue has one heap per user priority. Removal is lazy: stale
-// entries are skipped, and a mostly stale queue is rebuilt.
+// Priority queues of ready tasks. Tasks with the same restrictions (a "constraint") have one shared queue
+// for any worker, and a local queue for each worker that some of them wait for. A queue has one heap per
+// user priority. Removal is lazy: stale entries are skipped, and a mostly stale queue is rebuilt.
 import { heapPop, heapPush, PriorityHeap } from "../engine/collections.js";
 import {
   byPriority,

@@ -1,7 +1,7 @@
 // Work stealing, like Dask's WorkStealing. A worker with an idle thread (the thief) takes tasks from the
 // end of another worker's backlog if they would start sooner. This is checked when its load changes, and
-// periodically. A task in a local queue moves at once, while a task that was already sent stays until its
-// worker agrees.
+// periodically. A task that still waits in the scheduler (in a worker's "local queue") moves at once. A
+// task that was already sent (in the worker's "window") stays until that worker agrees.
 import { rotate } from "../engine/collections.js";
 import { hasPinnedInput } from "../engine/failed-transfers.js";
 import {

@@ -1,6 +1,6 @@
-// The prefetch window limits the work that a worker holds, by time, task count and bytes. Its threads share
-// one window, and each resource has its own. Dask counts only threads, so a Dask worker with eight threads
-// holds eight tasks for its single GPU.
+// The prefetch window limits the work that is sent to a worker in advance, by time, task count and bytes. A
+// worker's threads share one window, and each resource has its own. Dask counts only threads, so it sends
+// eight GPU tasks to a worker with eight threads and a single GPU.
 import {
   byPriority,
   type Constraint,
@@ -48,8 +48,9 @@ export function copyOfLoad({ load }: WorkerState): Load {
 }
 
 /**
- * Returns a task's demand on a window. It never exceeds the share of the task's own threads, so a worker
- * with an idle thread always has room. A long task, or one of unknown duration, takes that whole share.
+ * Returns how much of a window a task takes up. Each thread has an equal share of the window, and a task
+ * never takes more than the share of the threads it uses, so a worker with an idle thread always has room.
+ * A long task, or one of unknown duration, takes that whole share.
  */
 export function demandOf(state: EngineState, task: Task, worker: WorkerState): Demand {
   const runUs = durationUs(task);
@@ -95,7 +96,8 @@ function add(usage: Usage, { workUs, timeUs, bytes, inputBytes }: Demand, amount
 export function fullness(usage: Usage, supply: number, depth: number): number {
   const ofTime = usage.timeUs / prefetchUs / depth;
   const ofTasks = usage.amount / policyLimits.prefetchTasks / depth;
-  // Unconsumed inputs count only against producers (depth 1), so that consumers can still be sent.
+  // Inputs that wait on the worker count only at depth 1, which is used for tasks that produce data. That
+  // holds back further producers, while tasks that consume data can still be sent.
   const bytes = usage.bytes + (depth === 1 ? usage.inputBytes : 0);
   return Math.max(ofTime, ofTasks, bytes / policyLimits.prefetchBytes) / supply;
 }

@@ -132,7 +132,7 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
   const { forgottenLeaseMs } = turn.state.extensions;
   let semaphore = semaphoreNamed(turn, name);
   if (semaphore === undefined && forgottenLeaseMs !== undefined) {
-    // Recreate an evicted lock, because its client will not register it again.
+    // Recreate a lock that was evicted to make room for other names. Its client will not register it again.
     semaphore = addSemaphore(turn, name, asked);
     if (semaphore === undefined) return;
     semaphore.maxLeases = 1;
@@ -342,7 +342,7 @@ function moveUp(turn: Turn, id: string): void {
   const { lockHolders, waiting } = turn.state.extensions;
   const holder = lockHolders.get(id);
   assert(holder !== undefined, `${id} stands in line for a lock and is not known`);
-  // A holder that needs only some of its locks may reach the front of more queues than that.
+  // Clamp at 0, since a holder that needs only some of its locks may acquire more than it needs.
   holder.left = Math.max(0, holder.left - 1);
   if (holder.left > 0 || holder.requestId === null) return;
   waiting.delete(holder.requestId);

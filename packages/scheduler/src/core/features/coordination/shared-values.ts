@@ -1,6 +1,6 @@
 // Named variables and queues shared by all clients, like Dask's VariableExtension and QueueExtension. A
-// pseudo-client keeps a stored future alive, and continues to do so after a client reads it until that
-// client confirms receipt.
+// stored future is kept alive by a "pseudo-client", a client record without a connection. After a real
+// client reads the future, it stays alive at least until that client confirms receipt.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { handOver, keepFor, releaseFor } from "../../engine/clients.js";

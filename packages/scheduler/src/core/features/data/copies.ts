@@ -31,7 +31,7 @@ type Turn = TurnWith<Parking>;
 
 const timeoutMs = coreLimits.copyTimeoutMs;
 
-/** Parks a request for a copy job, or returns null if it is rejected. The caller starts the job. */
+/** Registers a copy job as a pending ("parked") request, for the caller to start. Returns null if it is rejected. */
 function parkCopies(turn: Turn, requestId: number, job: ParkedCopies["job"]): ParkedCopies | null {
   if (!mayPark(turn, requestId)) return null;
   const deadlineMs = turn.nowMs + coreLimits.timeoutMaxMs;

@@ -236,7 +236,10 @@ function copiesInUse(task: Task): number {
   return users.size;
 }
 
-/** Chooses a replica to drop: converted copies first, then non-running workers, then the fullest. */
+/**
+ * Chooses the worker that drops its replica. Prefers a copy converted from another language, then a worker
+ * that is not running, then the worker that uses the most memory.
+ */
 function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
   if (sizeOf(task.whoHas) < 2 || isSet(task, flag.actor)) return null;
   const busy = new Set<WorkerState>();

@@ -1,5 +1,6 @@
-// Handles scattered data, which a client sends through the scheduler or uploads directly to workers. The
-// core chooses the workers, while the bytes stay in the shell. Copies from a failed scatter are freed.
+// Handles scattered data, which a client sends through the scheduler or uploads directly to workers. This
+// file only chooses the workers; shell/gather.ts holds and sends the bytes. Copies from a failed scatter
+// are freed.
 
 import {
   type ClientId,
@@ -232,7 +233,7 @@ export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAd
   return who_has;
 }
 
-/** An in-process worker would share the uploaded bytes with the client, which may modify them. */
+/** Excludes in-process workers, which would share the uploaded bytes with a client that may modify them. */
 const isOnNetwork = ({ address }: WorkerState): boolean => !address.startsWith("inproc:");
 
 interface Announcement {

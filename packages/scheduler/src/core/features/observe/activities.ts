@@ -84,7 +84,10 @@ function noteMap({ state, nowMs }: Turn, said: Said): void {
 /** Returns the task prefix of a map. */
 const functionOf = ({ name }: Pick<MapStatus, "name">): string => keySplit(taskKey(name));
 
-/** Counts the remaining calls of running maps, by function. Skips silent maps, which may have been killed. */
+/**
+ * Counts the remaining calls of running maps, by function. Skips maps without a recent report, since their
+ * clients may have been killed.
+ */
 export function openCalls({ maps }: Activities, nowMs: number): Map<string, number> {
   const open = new Map<string, number>();
   for (const { status, heardMs } of maps.values()) {

@@ -82,7 +82,7 @@ export class Histories {
   /** The count of ended tasks and the scheduler's busy time, as of the last sample. */
   ended = 0;
   busyMs = 0;
-  /** The scheduler's busy time, as last reported by the shell. */
+  /** The scheduler's busy time, from the latest `measured` event. */
   measuredBusyMs = 0;
 }
 

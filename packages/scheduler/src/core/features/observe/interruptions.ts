@@ -1,6 +1,6 @@
-// Notifies subscribed clients of running tasks interrupted by the loss of a worker or executor. The
-// scheduler retries them as usual; only a client that knows the batch job can predict that they would be
-// killed again.
+// Notifies subscribed clients when a running task is interrupted because its worker, process or thread
+// died. The scheduler retries the task as usual. The client knows the batch job's limits, so it can tell
+// whether the retry would be killed too.
 import { interruptionsTopic } from "@acme/protocol";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { reserveIfSilent } from "../../engine/reserved-tasks.js";
@@ -15,7 +15,10 @@ function tell(turn: Turn, fields: Readonly<Record<string, unknown>>): void {
   logEvent(turn, interruptionsTopic, new Map(Object.entries(fields)));
 }
 
-/** Returns the tasks running at the last heartbeat, or else the only task, which may have started since. */
+/**
+ * Returns the tasks that were running at the worker's last heartbeat. If there were none and the worker has
+ * a single task, returns that task, which may have started since.
+ */
 function startedTasks(
   turn: Turn,
   { address, processing }: WorkerState,

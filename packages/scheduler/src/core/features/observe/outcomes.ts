@@ -13,8 +13,9 @@ export interface Counts {
 export class Outcomes implements Counts {
   done = 0;
   failed = 0;
-  /** Failed tasks that never ran because an input failed. `failedCalls` counts failed map calls. */
+  /** The number of tasks that failed without running, because an input failed. */
   skipped = 0;
+  /** The number of failed map calls. */
   failedCalls = 0;
   /** Counts by function. The oldest entry is evicted first. */
   readonly functions: Map<string, Counts> = new Map();

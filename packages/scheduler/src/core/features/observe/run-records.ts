@@ -244,11 +244,11 @@ function firstStopping(stream: TaskStream, seconds: number): number {
 
 /** The metadata of tasks submitted while a collector was active. */
 export class Collected {
-  /** Collectors ever started. */
+  /** The number of collectors ever started, which is also the sequence number of the newest. */
   started = 0;
   /** Unfinished tasks, each with the value of `started` when it was submitted. */
   awaited: Map<TaskKey, number> = new Map();
-  /** Ended tasks, marked with their `started` value, which is negated if they failed. */
+  /** Ended tasks. Each task's "mark" is its number from `awaited`, negated if the task failed. */
   ended = new EndedTasks();
   /** The metadata of the few ended tasks that have any. */
   metadata: Map<TaskKey, { readonly started: number; readonly metadata: unknown }> = new Map();

@@ -72,9 +72,9 @@ export function openTasks({ states }: TaskPrefix): number {
 }
 
 /**
- * Estimates the time left as the remaining work divided by the threads, but at least the longest remaining
- * run. A late run is expected to overrun by as much again. Returns null if durations are unknown, or an
- * overdue run dominates.
+ * Estimates the time left: the remaining work divided by the threads, but at least the longest remaining
+ * run. A run that is 10 s past its usual duration is assumed to need 10 s more. Returns null if durations
+ * are unknown, or if an overdue task has already run for longer than the estimate.
  */
 export function timeLeftMs(state: State): number | null {
   let leftMs = 0;

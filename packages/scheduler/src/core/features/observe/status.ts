@@ -15,7 +15,7 @@ import type { Outcomes } from "./outcomes.js";
 import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
 
-/** The scheduler's address and service ports, which only the shell knows. */
+/** The scheduler's address and service ports, supplied by its server. */
 export interface Whereabouts {
   address: string;
   services?: Record<string, number>;
@@ -78,7 +78,7 @@ type State = EngineState & {
   outcomes: Outcomes;
 };
 
-/** The core's part of the status. The shell adds the time and the scheduler's load. */
+/** The status without the current time and the scheduler's own load, which the HTTP handler adds. */
 export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
   /** The active P2P shuffles, truncated to the same length as the worker list. */
   readonly shuffles: readonly ShuffleStatus[];

@@ -1,6 +1,7 @@
-// Stores the task stream's bars in fixed-size parts, which are immutable once full. Short runs in a lane
-// are merged, so that a history of any length fits. timeline.ts maps the lane and function numbers to
-// names.
+// Stores the bars of the dashboard's task stream in fixed-size chunks ("parts"), which are immutable once
+// full. A bar shows one task run in a "lane", a row that usually stands for one worker thread. Short runs
+// in a lane are merged, so that a history of any length fits. timeline.ts maps the lane and function
+// numbers to names.
 import { ownKey, type TaskKey } from "@acme/protocol";
 import { BarColumns, barKinds } from "@acme/protocol/dashboard";
 

@@ -1,5 +1,7 @@
-// Builds task stream responses. The dashboard gets the parts that it lacks and the bars that are still
-// changing, and a report gets all bars since a given time. Bars keep their in-memory column format.
+// Builds task stream responses. Task runs are drawn as bars, which are stored in chunks called "parts". The
+// "epoch" changes whenever all parts are rebuilt. The dashboard gets the parts that it lacks and the bars
+// that are still changing, and a report gets all bars since a given time. Bars keep their in-memory column
+// format.
 
 import type { TaskKey } from "@acme/protocol";
 import {

@@ -1,5 +1,6 @@
-// Records the dashboard's task stream over the scheduler's lifetime, by turning workers' timing reports
-// into bars in lanes. timeline-bars.ts stores and merges the bars.
+// Records the dashboard's task stream over the scheduler's lifetime. Each time span that a worker reports
+// becomes a bar in a "lane", a row that usually stands for one worker thread. timeline-bars.ts stores and
+// merges the bars.
 import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import { getOrInsert } from "@acme/runtime/values";
@@ -18,7 +19,7 @@ export class Timeline {
   lanes: TimelineLane[] = [];
   workers: Map<string, WorkerLanes> = new Map();
   functions: Map<string, number> = new Map();
-  /** For each function, the function whose tasks submitted it, or −1 for a client. */
+  /** Who submitted each function: the index of the submitting function, or −1 for a client. */
   submitters: number[] = [];
   /** Run counts and total times, indexed by function and kind. */
   counts: number[] = [];
@@ -293,7 +294,10 @@ export function makeRoom({ state: { timeline } }: Turn): void {
   }
 }
 
-/** Returns new lane indices without the older half of the departed workers, or null if there are none. */
+/**
+ * Renumbers the lanes, dropping those of the older half of the departed workers. Returns each lane's new
+ * index (−1 if dropped), or null if no worker has departed.
+ */
 function keptLanes({ workers, lanes }: Timeline): Int32Array | null {
   const gone = [...workers.values()].filter(({ isGone }) => isGone);
   if (gone.length === 0) return null;

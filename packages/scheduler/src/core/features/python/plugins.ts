@@ -1,5 +1,5 @@
-// Stores pickled plugins by name, for Python workers and nannies that register later. The shell sends them
-// to those already connected. Corresponds to Dask's register_worker_plugin and related handlers.
+// Stores pickled plugins by name, for Python workers and nannies that register later. shell/plugins.ts
+// sends them to those already connected. Corresponds to Dask's register_worker_plugin and related handlers.
 import { refuse, reply, type TurnWith } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";

@@ -111,7 +111,7 @@ function applyPythonGraph(
     cancelAll(turn, client, message.keys, wanted);
     return;
   }
-  // Charge the budget now that the size is known, since more materialized graphs may follow.
+  // Count the tasks against this step's limit on keys, since more materialized graphs may be queued.
   turn.keysLeft -= graph.keys.length * coreLimits.pythonTaskKeys;
   applyPlan(turn, client, message.keys, () => planPythonGraph(graph, isDesired, message));
 }
@@ -205,7 +205,7 @@ const none: Demands = {
   annotations: null,
 };
 
-/** Converts a materialized Dask graph to a plan. */
+/** Converts a materialized Dask graph to a `GraphPlan`, from which engine/apply-graph.ts creates the tasks. */
 export function planPythonGraph(
   graph: UnfoldedGraph,
   isDesired: Uint8Array,
@@ -307,7 +307,10 @@ const languages = new Map([
   ["LANG-py", "py"],
 ]);
 
-/** Converts a language resource to a language. An amount of 1 is dropped, since a thread implies it. */
+/**
+ * Converts a resource such as `LANG-js` to a language. The resource itself is dropped if its amount is 1,
+ * because occupying one of the worker's threads has the same effect.
+ */
 function withoutLanguage(asked: unknown): { lang?: string; resources: Map<string, number> } {
   const resources = new Map<string, number>(asked instanceof Map ? asked : []);
   let lang: string | undefined;

@@ -133,7 +133,8 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
   question.doer = null;
   question.failedAtMs = turn.nowMs;
   question.lastError = message;
-  // Stop batching these graphs, or one that crashes Python would fail with every graph before it.
+  // Any graph in the batch may have crashed Python. Stop batching them, so that such a graph cannot make
+  // the graphs queued before it fail too.
   for (const other of goAlone(question)) other.isSuspicious = true;
   if (doer === helper) {
     question.helperFailures += 1;
@@ -240,7 +241,7 @@ export function joinQuestions({ state }: Turn, worker: WorkerState): void {
   getOrInsert(state.questions.workers, release, () => new Set()).add(worker);
 }
 
-/** Removes a worker from the candidates. The shell reports the failure of its open questions. */
+/** Removes a worker from the candidates. Its open questions fail separately, with `question-failed` events. */
 export function leaveQuestions({ state }: Turn, worker: WorkerState): void {
   const release = worker.versions.dask ?? "";
   const known = state.questions.workers.get(release);
@@ -273,7 +274,10 @@ function waitsUntil(turn: Turn, question: Question): number {
   return isHopeful ? Math.min(known.askAtMs, question.giveUpAtMs) : question.giveUpAtMs;
 }
 
-/** Waits for a crashed worker to restart, or briefly for the news that a failed worker has crashed. */
+/**
+ * Returns how long a failed question keeps waiting. If a worker that failed it has crashed, there is time
+ * for that worker to restart. Otherwise the wait is short, in case a crash has not been noticed yet.
+ */
 function waitsAfterFailure(turn: Turn, question: Question): number {
   const { failed, failedAtMs } = question;
   if (failed.size === 0 || isTooRisky(turn, question)) return turn.nowMs;

@@ -42,7 +42,7 @@ export interface Shuffle {
 /** A run whose layout Python is computing, and the requests that wait for it. */
 interface ShufflePlan {
   id: string;
-  /** 0 while the plan waits for the layout of another shuffle with the same outputs. */
+  /** The id of the layout request, or 0 while another shuffle with the same outputs is being planned. */
   planId: number;
   barrier: Task;
   askers: { requestId: RequestId; worker: WorkerAddress }[];

@@ -246,9 +246,9 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
 }
 
 /**
- * Returns the task that an apparent alias refers to, or null. Dask fuses a transfer with its predecessor
- * and leaves an alias in its place. Only Python can identify aliases, so other tasks of this shape are
- * recomputed needlessly.
+ * Dask may fuse a shuffle's transfer task with its predecessor and leave an alias in its place. Returns the
+ * fused task behind such an alias, or null. Only Python can identify aliases, so this guesses from the
+ * graph's shape. A wrong guess only causes a needless recomputation.
  */
 function behindAlias({ dependencies }: Task): Task | null {
   if (sizeOf(dependencies) !== 1) return null;

@@ -50,8 +50,9 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
 }
 
 /**
- * Reclaims unstarted tasks from a closing Dask worker, which would keep them without running them. The
- * worker is named as its own thief; since it accepts no tasks, they are placed again.
+ * Reclaims unstarted tasks from a closing Dask worker, which would keep them without running them. This
+ * uses a steal request with the same worker as the recipient. That worker accepts no tasks, so each task
+ * that it gives up is scheduled elsewhere.
  */
 function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
   for (const task of worker.processing) {
