@@ -99,5 +99,7 @@ export const thenVariables: readonly Variable[] = [
 ];
 
 /** Variables by which acme's processes talk to each other, and the pattern of default folder names. */
-export const notForUsers =
-  /^ACME_(BEGUN_CALLS|GUARD|LAST_CALL|MALLOC_DEFAULT|MPI_\w+|SCHEDULER_LIFE|SPARK_\w+|WORKER_(GPUS|JOB)|YYYYMMDD)$/;
+export const notForUsers = new RegExp(
+  "^ACME_(BEGUN_CALLS|GUARD|LAST_CALL|MALLOC_DEFAULT|MPI_\\w+|SCHEDULER_LIFE|SCRIPT_JOB|SPARK_\\w+|VALUE_|" +
+    "WORKER_(GPUS|JOB)|YYYYMMDD)$",
+);
