@@ -60,3 +60,20 @@ itInSoak("is outdated by a range or a variable that the script reads", async () 
   expect(await submit("-a1")).toContain("outdated calls");
   expect((await acme.run("resume", ".acme-sbatch/job.sh")).stderr).toContain("reads $RATE");
 });
+
+itInSoak(
+  "notices a file that joins its glob during the run, but not its own earlier output",
+  async () => {
+    const wait = "until [ -e a.dat ]; do sleep 0.1; done";
+    const { acme, write, submit } = project(
+      `ls *.dat *.res > r$SLURM_ARRAY_TASK_ID.res; ${wait}; echo x`,
+    );
+    for (const name of ["b.dat", "c.dat", "r1.res"]) write(name, "old");
+    const first = submit();
+    await vi.waitUntil(() => acme.lines("r1.res").length > 1, { timeout: 120_000 });
+    write("a.dat", "");
+    expect(await first).toBe("x,x");
+    expect(await submit()).toContain("outdated calls: a.dat changed.");
+    expect(await submit("--ignore", "a.dat")).toBe("");
+  },
+);

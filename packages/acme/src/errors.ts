@@ -68,7 +68,8 @@ export class ScriptChangedError extends AcmeError {
     super(
       `the run in ${path} has outdated calls: ${reasons.slice(0, 3).join("; ")}. An index may now stand for ` +
         "something else, so nothing was submitted. Before the script's name, add --update to repeat those " +
-        "calls, or --accept-new-code if an edit of the script or its list does not affect them",
+        "calls. If every index still means the same (not so after an inserted line), keep them: with " +
+        "--accept-new-code after an edit of a script or list, or --ignore PATTERN for files of a glob or folder",
     );
     this.path = path;
     this.reasons = reasons;

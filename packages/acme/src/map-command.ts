@@ -172,7 +172,8 @@ function programOf(line: string, flags: MapFlags, warn: Warn): AnyFunction {
   if (!flags.shell) checkShellSigns(line, warn);
   if (flags.shell && flags.ranks !== undefined) {
     throw new MapUsageError(
-      "with --ranks, every rank would run the whole line of --shell: write mpirun in the line, and ask for its tasks with --job-option=--ntasks=N",
+      "with --ranks, every rank would run the whole line of --shell: write mpirun in the line, " +
+        "and ask for its tasks with --job-option=--ntasks=N",
     );
   }
   const { words, env: values } = flags.shell

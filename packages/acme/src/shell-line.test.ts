@@ -28,6 +28,10 @@ it.each([
   expect(await run(line, text)).toBe(expected);
 });
 
+it("fails if any program of a pipe fails", async () => {
+  await expect(run("false {0} | sort", 1)).rejects.toThrow("exit code 1");
+});
+
 it("spreads lists and takes paths apart", async () => {
   expect(await run("printf '<%s>' {0...}", ["a b", "c"])).toBe("<a b><c>");
   const line = "echo {0.parent} {0.name} {0.stem} {0.parent.name} {1.name}";

@@ -10,6 +10,7 @@ const tokens = new RegExp(
   "guy",
 );
 
+const commandStart = /(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))/.source;
 const reference = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
 /** Constructs in which bash evaluates a value as code. Each pattern matches the part that is evaluated. */
 const evaluating: readonly (readonly [name: string, pattern: RegExp])[] = [
@@ -17,13 +18,11 @@ const evaluating: readonly (readonly [name: string, pattern: RegExp])[] = [
     "arithmetic",
     /\(\((?:[^()]|\([^()]*\))*\)\)|\(\(.*\)\)|\$\[[^\]]*\]|\b(?:let|(?:declare|local|typeset) +-\w*[ina])\b[^;&|\n]*/gs,
   ],
-  [
-    "arithmetic",
-    /\[\[(?:(?!\]\]).)*\s-(?:eq|ne|[lg][te]|v)\s.*?\]\]|\$\{[#!]?\w+(?:\[[^\]]*\]|:[^-=+?][^}]*\})|\b\w+\[[^\]]*\]\+?=/gs,
-  ],
+  ["arithmetic", /\[\[(?:(?!\]\]).)*\s-(?:eq|ne|[lg][te]|v)\s.*?\]\]/gs],
+  ["arithmetic", /\$\{[#!]?\w+(?:\[[^\]]*\]|:[^-=+?][^}]*\})|\b\w+\[[^\]]*\]\+?=/gs],
   [
     "eval",
-    /(?:(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))\s*(?:eval|trap))\s(?:"[^"]*"|'[^']*'|[^;&|\n])*/g,
+    new RegExp(String.raw`${commandStart}\s*(?:eval|trap)\s(?:"[^"]*"|'[^']*'|[^;&|\n])*`, "g"),
   ],
   [
     "the script of another shell",
@@ -62,7 +61,10 @@ export function shellCommand(line: string) {
   }
   if (spread.size > 1) throw new MapUsageError("with --shell, only one placeholder can end in ...");
   refuseEvaluation(script);
-  return { words: ["bash", "-c", script.replaceAll(/[{}]/g, "$&$&"), "bash", ...spread], env };
+  return {
+    words: ["bash", "-o", "pipefail", "-c", script.replaceAll(/[{}]/g, "$&$&"), "bash", ...spread],
+    env,
+  };
 }
 
 function trackQuotes(open: string[], token: string): void {

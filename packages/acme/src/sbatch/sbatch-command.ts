@@ -1,7 +1,7 @@
 // Implements `acme sbatch`: translates a batch script into a detached map of a command.
 import { exec } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { basename, resolve } from "node:path";
+import { basename, relative, resolve } from "node:path";
 import { promisify } from "node:util";
 import {
   type BatchScript,
@@ -76,7 +76,13 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   }
   const plan = stored && (await pmap.plan({ ...options, resume: { acceptNewCode } }));
   if (plan && !flags.update) refuseOutdated(plan, folder);
-  const sendsMail = !flags.local && (plan?.kept !== indices.length || redo !== undefined);
+  const isComplete = plan?.kept === indices.length && redo === undefined;
+  if (isComplete)
+    say(
+      "all calls have succeeded before. Their outputs are checked only with --makes; to run them again, " +
+        `give --redo CALLS, or delete ${folder}`,
+    );
+  const sendsMail = !flags.local && !isComplete;
   const thenCommand =
     [sendsMail && endMail(directives, jobName), flags.then].filter(Boolean).join("\n") || undefined;
   // Any change that would outdate a result has been refused, so without `--update` this only adds indices.
@@ -112,11 +118,13 @@ function readWords(given: readonly string[]) {
   refuseDirectives(typed);
   // A misspelt `--dry-run` or `--local` must not submit anything.
   const [unknown] =
-    [...typed].find(([name, value]) => !isKnownDirective(name) && (value === "" || flags.local)) ??
-    [];
+    [...typed].find(
+      ([name, value]) => !isKnownDirective(name) && (value === "" || flags.local || flags.dryRun),
+    ) ?? [];
   if (unknown !== undefined) {
     throw new MapUsageError(
-      `--${unknown} is not an option of sbatch or acme sbatch: see --help, or put your site's own options into #SBATCH lines`,
+      `--${unknown} is not an option of sbatch or acme sbatch: see --help, ` +
+        "or put your site's own options into #SBATCH lines",
     );
   }
   const [path, ...args] = words[0] === "--" ? words.slice(1) : words;
@@ -166,8 +174,17 @@ function optionsOf(
   });
 }
 
-function firstWarnings({ text, directives }: Submission): string[] {
-  const warnings: string[] = [];
+function firstWarnings({ text, directives, args, files }: Submission): string[] {
+  const misplaced = args.filter((arg) => ownOptions().options.some(({ long }) => long === arg));
+  const warnings = misplaced.map(
+    (arg) => `${arg} goes to the script: acme's options belong before its name`,
+  );
+  if (files.unresolved.length > 0) {
+    warnings.push(
+      `paths that the script computes are not watched (${files.unresolved.slice(0, 3).join(", ")}): ` +
+        "if they are inputs that may change, declare them with --needs",
+    );
+  }
   const last = hidingCommand(text);
   if (last !== undefined) {
     warnings.push(
@@ -192,7 +209,7 @@ function refuseOutdated({ outdated }: UpdatePlan, folder: string): void {
 }
 
 function translation(
-  { output, error }: BatchScript,
+  { output, error, files }: BatchScript,
   indices: readonly number[],
   options: DetachOptions,
 ): string[] {
@@ -203,9 +220,17 @@ function translation(
       .flat()
       .map((one) => (one === true ? spell(name) : `${spell(name)}=${shellQuote(`${one}`)}`));
   });
+  const globs = files.globs.map(({ folder, pattern }) => `${folder}/${pattern}`);
+  const indexed = files.indexed.map((path) =>
+    path.map((part) => (typeof part === "string" ? part : part.text)).join(""),
+  );
+  const paths = [...files.scripts, ...files.named, ...globs, ...indexed].map(
+    (path) => relative("", path) || ".",
+  );
   return [
     `${counted(indices.length, "call")}, with indices from ${indices[0]} to ${indices.at(-1)}`,
     `logs: ${output}${error ? ` and ${error}` : ""}`,
+    `paths in the script: ${paths.join(", ") || "none"}`,
     `map options: ${flags.join(" ")}`,
   ];
 }

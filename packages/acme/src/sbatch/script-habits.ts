@@ -5,12 +5,15 @@ import type { Directives } from "./directives.js";
 export const jobIdVariables = ["SLURM_JOB_ID", "SLURM_JOBID"];
 
 /** Sites create the scratch folders per job, and clear them only when the job ends. */
-const ofOneJob =
-  /\bSLURM_(?:JOB_?ID|TMPDIR|SCRATCH|RESTART_COUNT|JOB_(?:START|END)_TIME)\b|(?<=\$\{?)(?:TMPDIR|L_SCRATCH_JOB|LOCAL_SCRATCH|SNIC_TMP|PBS_JOBID)\b|\bscontrol\s+requeue/;
+const ofOneJob = [
+  /\bSLURM_(?:JOB_?ID|TMPDIR|SCRATCH|RESTART_COUNT|JOB_(?:START|END)_TIME)\b/,
+  /(?<=\$\{?)(?:TMPDIR|L_SCRATCH_JOB|LOCAL_SCRATCH|SNIC_TMP|PBS_JOBID)\b/,
+  /\bscontrol\s+requeue/,
+];
 
 /** Returns why each call needs a job of its own, or undefined if calls can share jobs. */
 export function whyJobPerCall(code: string, directives: Directives): string | undefined {
-  const [use] = ofOneJob.exec(code) ?? [];
+  const [use] = ofOneJob.flatMap((pattern) => pattern.exec(code) ?? []);
   if (use !== undefined) return `the script uses ${use}`;
   const logs = `${directives.get("output")} ${directives.get("error")}`.replaceAll("%%", "");
   const [pattern] = /%\d*[jJS]/.exec(logs) ?? [];
@@ -44,8 +47,11 @@ export function hidingCommand(text: string): string | undefined {
 }
 
 /** These differ between logins, and say nothing about what is computed. */
-const ofLogin =
-  /^(?:(?:SLURM|SBATCH|SSH|XDG|LC|CONDA|LMOD|CUDA|ACME)_.*|(?:LD_.*|LIBRARY_|PYTHON|MAN|MODULE|C|PKG_CONFIG_)?PATH|.*_NUM_THREADS|(?:OLD)?PWD|HOME|USER|HOST(?:NAME)?|TMPDIR|DISPLAY|TERM|LANG|SHELL|SHLVL|VIRTUAL_ENV|_)$/;
+const ofLogin = [
+  /^(?:SLURM|SBATCH|SSH|XDG|LC|CONDA|LMOD|CUDA|ACME)_|_NUM_THREADS$/,
+  /^(?:LD_.*|LIBRARY_|PYTHON|MAN|MODULE|C|PKG_CONFIG_)?PATH$/,
+  /^(?:(?:OLD)?PWD|HOME|USER|HOST(?:NAME)?|TMPDIR|DISPLAY|TERM|LANG|SHELL|SHLVL|VIRTUAL_ENV|_)$/,
+];
 
 /** Returns the variables that the script takes from the submitting shell, as in `RATE=0.1 sbatch job.sh`. */
 export function inheritedVariables(code: string): string[] {
@@ -57,6 +63,8 @@ export function inheritedVariables(code: string): string[] {
   const isAssigned = (name: string, before: number) =>
     new RegExp(`^(?:export )?${name}=.*\\n`, "m").test(code.slice(0, before));
   return [...firstReads]
-    .flatMap(([name, at]) => (ofLogin.test(name) || isAssigned(name, at) ? [] : name))
+    .flatMap(([name, at]) =>
+      ofLogin.some((pattern) => pattern.test(name)) || isAssigned(name, at) ? [] : name,
+    )
     .sort();
 }

@@ -179,7 +179,7 @@ export function describeScript(submission: Submission, choices: Choices): BatchS
 }
 
 function variablesOf({ variables, array, directives }: Submission, arrayId: number) {
-  const { cpus, tasks } = callSize(directives);
+  const { cpus, tasks, cpusPerNode, memoryMib, hasMemoryPerCpu } = callSize(directives);
   return {
     always: {
       ...variables,
@@ -188,6 +188,10 @@ function variablesOf({ variables, array, directives }: Submission, arrayId: numb
     // Workers limit the threads of numerical libraries, but sbatch does not.
     inJob: Object.fromEntries(threadVariables.map((name) => [name, process.env[name]])),
     locally: {
+      ...(memoryMib &&
+        (hasMemoryPerCpu
+          ? { SLURM_MEM_PER_CPU: `${memoryMib / cpusPerNode}` }
+          : { SLURM_MEM_PER_NODE: `${memoryMib}` })),
       SLURM_CPUS_PER_TASK: `${cpus}`,
       SLURM_NTASKS: `${tasks}`,
       SLURM_CPUS_ON_NODE: `${cpus * tasks}`,

@@ -19,6 +19,10 @@ export interface ScriptFiles {
   readonly globs: readonly { readonly folder: string; readonly pattern: string }[];
   /** Paths that contain the array index. */
   readonly indexed: readonly Template[];
+  /** Globs for the files that it visibly writes. They do not count among the files of folders and globs. */
+  readonly written: readonly string[];
+  /** Words that look like paths but are computed at run time, and so cannot be watched. */
+  readonly unresolved: readonly string[];
 }
 
 /** @internal What the batch system needs to know about the jobs of a batch script, besides its directives. */

@@ -16,8 +16,8 @@ it.each([
   ['cat "$1"', ["list.txt"]],
   ["export LIST=list.txt\nfit", ["list.txt"]],
   ["source $PROJECT/config.sh\ns=`head -1 $LIST`", ["config.sh", "list.txt"]],
-  // The text does not show whether a `cd` is carried out, so both folders count.
-  ["cd data\nall=(*.nii)", ["*.nii", "data/*.nii"]],
+  ["cd data\nall=(*.nii)", ["data/*.nii"]],
+  ["(cd data; fit)\nall=(*.nii)", ["*.nii", "data/*.nii"]],
   ['for f in "$PROJECT"/data/sub-*/; do :; done', ["data/sub-*"]],
   ["s=$(ls | head -1)", ["*"]],
   ["s=$(ls data | head -1)", ["data"]],

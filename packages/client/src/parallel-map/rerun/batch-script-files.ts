@@ -2,7 +2,7 @@
 // array index usually points into a list file or a glob, so these decide what each index means.
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
-import { readTemplate, type ScriptFiles } from "@acme/calls";
+import { readTemplate, type ScriptFiles, tinyglobby } from "@acme/calls";
 import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
 import { withoutComments } from "./script-languages.js";
 import { computed, isFile, isFolder, isInstalled, type Mention } from "./script-places.js";
@@ -46,6 +46,10 @@ export function readBatchScript(
     named: existing.filter((one) => !scripts.includes(one)),
     globs: patterns.filter((one) => !one.includes(indexMark)).flatMap(splitGlob),
     indexed: patterns.filter(isIndexed).map(templateOf),
+    written: [...outputs].map((one) =>
+      tinyglobby().escapePath(one).replaceAll(indexMark, "+([0-9])"),
+    ),
+    unresolved: words.unresolved(),
   };
   const others = new Set([
     ...words.sourced,
@@ -66,6 +70,8 @@ class ScriptWords {
   /** The working directory, and every folder that the script changes to. */
   readonly #folders: Set<string>;
   readonly #cwd: string;
+  /** All text that has been read. */
+  #text = "";
   readonly #variables: Map<string, string>;
 
   constructor(folder: string, variables: Readonly<Record<string, string>>) {
@@ -77,6 +83,7 @@ class ScriptWords {
   }
 
   readShell(text: string): void {
+    this.#text += `${text}\n`;
     const plain = text
       // Parentheses in a program for `awk` would hide the end of the command substitution around it.
       .replaceAll(/\b(g?awk|sed|grep)\b([^'\n]*)'[^']*'/g, "$1$2_")
@@ -123,6 +130,25 @@ class ScriptWords {
     }
   }
 
+  unresolved(): string[] {
+    return [...this.inputs]
+      .filter(
+        (word) =>
+          word.includes(computed) && !this.outputs.has(word) && /^[^\s=:]*\.[a-z]\w*$/i.test(word),
+      )
+      .map((word) => word.replaceAll(computed, "…").replaceAll(indexMark, "{index}"));
+  }
+
+  /** Returns the folders to which a word may be relative. Only a single, unconditional `cd` is certain. */
+  #foldersOf(word: string): string[] {
+    const [change, another] = this.#text.matchAll(
+      /^.*?\b(?:cd|pushd|popd)\b|\b(?:cd|pushd|popd)\b/gm,
+    );
+    const isAfterChange =
+      change?.[0] === "cd" && !another && this.#text.indexOf(word) > change.index;
+    return [...this.#folders].slice(isAfterChange && wildcard.test(word) ? -1 : 0);
+  }
+
   #source(path: string): void {
     if (this.sourced.has(path)) return;
     this.sourced.add(path);
@@ -135,7 +161,7 @@ class ScriptWords {
       .filter((word) => word !== "" && !word.includes(computed) && !word.includes("://"))
       .map((word) => word.replace(/^~(?=\/|$)/, homedir()))
       .flatMap((word) =>
-        [...this.#folders].map((folder) => resolve(folder, word) + folderMark(word)),
+        this.#foldersOf(word).map((folder) => resolve(folder, word) + folderMark(word)),
       );
     return [...new Set(paths)].filter((path) => !isInstalled(path, this.#cwd));
   }

@@ -26,6 +26,7 @@ import {
   type WatchedFiles,
 } from "@acme/runs";
 import { addTo } from "@acme/runtime/values";
+import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
@@ -75,6 +76,8 @@ export class Dependencies {
   readonly #map: MapDefinition & { readonly cwd: string };
   readonly #looking: Looking;
   readonly #ofCode: ReadonlySet<string>;
+  /** Matches the files that a batch script visibly writes. Undefined for any other map. */
+  readonly #isWrittenByScript: ((path: string) => boolean) | undefined;
   /** The groups that every call depends on. */
   #shared: readonly FileGroup[] = [];
   /** The per-call groups, by position. */
@@ -87,6 +90,8 @@ export class Dependencies {
   constructor(map: MapDefinition & { readonly cwd: string }, looking: Looking) {
     this.#map = map;
     this.#looking = looking;
+    const written = commandSpec(map.fn)?.script?.files.written;
+    this.#isWrittenByScript = written && picomatch([...written], { dot: true });
     this.#ofCode = new Set([...looking.code.scripts, ...looking.code.data]);
   }
 
@@ -187,9 +192,10 @@ export class Dependencies {
     });
   }
 
-  /** @param names - relative to the folder; undefined if there are too many */
-  #listedGroup(folder: string, names: readonly string[] | undefined): FileGroup | undefined {
+  /** @param all - names relative to the folder; undefined if there are too many */
+  #listedGroup(folder: string, all: readonly string[] | undefined): FileGroup | undefined {
     const { survey } = this.#looking;
+    const names = all?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
     if (names === undefined || names.length > this.#folderRoom) {
       this.largeFolders.add(folder);
       return undefined;
@@ -250,7 +256,7 @@ export class Dependencies {
    *
    * @param untilMs - changes after this time are ignored, since no call was running
    */
-  unwatchedChanges(untilMs: number): Pick<FilesLine, "appeared" | "changed"> {
+  unwatchedChanges(untilMs: number, calls: number): Pick<FilesLine, "appeared" | "changed"> {
     const { record, survey } = this.#looking;
     const { table, watched } = record;
     const folders = new Set(watched?.folders.map(folderListing));
@@ -265,14 +271,27 @@ export class Dependencies {
         if (watched !== undefined) appeared.push(listing.slice(0, -2));
         continue;
       }
+      const mayBeOutput = kind === "folder" && !this.#hasNewItems(files, calls);
       for (const path of files) {
         const before = table.latest(path);
         const now = survey.present.get(path);
         if (now === undefined || (now.ctimeMs ?? 0) > untilMs) continue;
-        if (before === undefined && kind === "folder") appeared.push(path);
+        if (before === undefined && mayBeOutput) appeared.push(path);
         else if (before !== undefined && isRewritten(before, now)) changed.push(path);
       }
     }
     return { appeared, changed };
+  }
+
+  /**
+   * Whether the files that have appeared among the inputs of a batch script are too few to be the output of its
+   * calls. Somebody has added them then, which may have shifted the indices.
+   */
+  #hasNewItems(files: readonly string[], calls: number): boolean {
+    const { record, observations } = this.#looking;
+    const isScript = this.#isWrittenByScript !== undefined;
+    if (!isScript || files.some((path) => observations.appeared.has(path))) return false;
+    const added = files.filter((path) => record.table.latest(path) === undefined).length;
+    return added < files.length && 2 * added <= Math.max(calls, 2);
   }
 }

@@ -127,9 +127,9 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
  */
 function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
   const { map, storedRun, activeUntilMs, results, observations } = request;
-  const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs);
   const revision = storedRun.run.revision ?? 0;
   const calls = [...results.values()].filter((result) => result.revision === revision).length;
+  const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs, calls);
   const isFirstChange = (path: string) => {
     const seen = observations.changed.get(path)?.calls;
     if (seen === undefined) return !observations.appeared.has(path);
