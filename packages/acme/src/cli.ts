@@ -18,7 +18,10 @@ function give({ lines, exitCode }: MapOutcome): void {
 /** The signals that end a command, besides Ctrl-C. */
 const endingSignals = new Set<NodeJS.Signals>(["SIGTERM", "SIGHUP"]);
 
-/** Ignores SIGHUP under `nohup`. A map's own handler does not cover reading inputs or printing results. */
+/**
+ * Ignores SIGHUP under `nohup` for the whole command. A map installs its own handler, but that is not
+ * active while inputs are read or results are printed.
+ */
 async function heedNohup(): Promise<void> {
   const { isUnderNohup } = await import("@acme/runtime");
   if (!isUnderNohup()) return;

@@ -11,7 +11,7 @@ import { answers, elsewhere, nobodyAnswers, type RunningCluster } from "./runnin
 export class DashboardReader {
   readonly dashboard: Dashboard;
   readonly #name: string;
-  /** Valid only for this scheduler, not for a later one on the same port. */
+  /** The login cookie. It is valid only for this scheduler, not for a later one on the same port. */
   readonly #cookie: string;
 
   private constructor(dashboard: Dashboard, name: string, cookie: string) {

@@ -1,5 +1,5 @@
-// Reads the forms of `--input` that produce one call per row: tables, workbook sheets and JSON Lines.
-// Also has advice for table-like files that are passed as file names, as in earlier releases.
+// Reads the forms of `--input` that produce one call per row: tables, workbook sheets and JSON Lines. Other
+// table-like files are passed to calls by name; for those, it advises the user how to get their rows.
 import { existsSync } from "node:fs";
 import { readTable, readTableForPython, usesColumn } from "@acme/client";
 import type { ValueType } from "@acme/config";

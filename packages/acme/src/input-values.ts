@@ -115,7 +115,7 @@ function hasSameNumber(words: readonly string[], { name, warn, isPython }: Value
   return true;
 }
 
-/** A number that JavaScript would print differently, in the form of `JSON.rawJSON`. */
+/** A number whose spelling JavaScript would change, such as `1.0`. Stored like a `JSON.rawJSON` value. */
 interface RawNumber {
   readonly rawJSON: string;
 }
@@ -204,7 +204,8 @@ export function jsonValue(
     return rules.isPython ? pythonNumber(Number(written), written) : Number(written);
   }
   if (rules.keepsTexts) return value;
-  // JavaScript prints some long integers as they were written, and Python would get those as floats.
+  // A long integer is a plain number here if JavaScript prints it unchanged. Convert it to a BigInt,
+  // because Python would otherwise receive a float.
   if (rules.isPython && typeof value === "number" && isLongInteger(String(value))) {
     return BigInt(String(value));
   }

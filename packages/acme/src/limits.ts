@@ -43,7 +43,10 @@ export const commandLimits = Object.freeze({
   /** How often `acme serve` polls a run, and the largest fraction of its time that polling may take. */
   servedLookMs: 2_000,
   servedLookShare: 0.1,
-  /** The maximum pickle bytes per line of `acme serve`, and the size at which it ends a batch of values. */
+  /**
+   * The maximum number of pickle bytes in one output line of `acme serve`, and the size in bytes at which a
+   * batch of values is full.
+   */
   servedPieceBytes: 768 * KiB,
   servedValuesBytes: 16 * 2 ** 20,
   /** The maximum size of a remote cluster directory that is read through ssh. */

@@ -83,7 +83,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     : mapOf(fn, inputs);
   const { resultShape } = flags;
   return compute(pmap, flags, {
-    // Each rank of a program gets a CPU, unless the user has given their number.
+    // Request one CPU per MPI rank of a program. An explicit CPU count in `perCall` overrides this.
     ...(flags.command && flags.ranks && { cpusPerCall: flags.ranks }),
     ...perCall,
     output: flags.pack ? "packed" : flags.output,

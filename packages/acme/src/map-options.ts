@@ -8,7 +8,10 @@ import { type Command, InvalidArgumentError, Option } from "commander";
 import type { GivenInput } from "./map-inputs.js";
 import { addFlags, count, counts } from "./option-flags.js";
 
-/** The shared flags that the commands read themselves. The others reach the map through the option table. */
+/**
+ * The flags common to `acme map` and `acme resume` that the commands read directly. All other flags are
+ * converted to map options by option-flags.ts.
+ */
 export interface ClusterFlags {
   [other: string]: unknown;
   detach?: boolean;

@@ -48,7 +48,10 @@ export function addFlags(command: Command, options: readonly MapOption[]): Comma
   return command;
 }
 
-/** Returns the flags that were given, of the options that pass a test. Times are converted to the API's unit. */
+/**
+ * Returns the flags that the user gave, limited to options that satisfy `test`. Times are converted to the
+ * API's unit.
+ */
 export function givenFlags(flags: object, test: (option: MapOption) => unknown) {
   return Object.entries(mapOptions).flatMap(([name, option]) => {
     if (option.flag === undefined || !test(option)) return [];
@@ -60,8 +63,8 @@ export function givenFlags(flags: object, test: (option: MapOption) => unknown) 
 }
 
 /**
- * Returns the given options of one target, by default those of `compute()`. Options that may differ between
- * calls are left to `input-requests.ts`.
+ * Converts flags to options for one target, such as `detach` or `resume`. The default target is
+ * `compute()`. Options that may differ between calls are handled by `input-requests.ts`.
  */
 export function optionsFromFlags(flags: object, target?: MapOption["target"]): object {
   const given = givenFlags(flags, (option) => option.target === target && !option.perCall);

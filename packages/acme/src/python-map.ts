@@ -1,5 +1,5 @@
-// Creates the map of a Python function for `acme map`. Earlier releases passed `1.0` as an int; a run that
-// they started keeps its stored types unless it is updated.
+// Creates the map of a Python function for `acme map`. Earlier releases passed `1.0` as an int. A run
+// started by such a release keeps its stored types unless it is updated.
 import { isDeepStrictEqual } from "node:util";
 import { calledFromShell, Each, type ParallelMap, Shared, storedShellRun } from "@acme/client";
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";

@@ -1,5 +1,6 @@
-// Implements `acme results`, which summarizes a run. It also brings the container up to date after a killed
-// session and, on request, consolidates, tidies or verifies the run or writes a report.
+// Implements `acme results`, which summarizes a run. If the run was killed, the command also updates its
+// container (the HDF5 file with all results). On request, it consolidates, tidies or verifies the run, or
+// writes a report.
 
 import { basename } from "node:path";
 import {

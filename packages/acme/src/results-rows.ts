@@ -59,8 +59,8 @@ export function alignedRows(
   const hasOthers = rows.some(({ status }) => status !== "done");
   const varies = (name: string) =>
     rows.some((row) => textOf(row[name]) !== textOf(rows[0]?.[name]));
-  // Columns in order of importance. An input that these rows share comes late but is still included,
-  // because it may explain why they rank highest.
+  // Columns in order of importance. An input with the same value in all shown rows has low priority, but is
+  // still included because it may explain why these rows rank highest.
   const wanted = [
     ...["call", sorted, ...(hasOthers ? ["status"] : [])],
     ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],

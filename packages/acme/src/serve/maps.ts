@@ -34,8 +34,8 @@ export async function startMap(
   const options = { ...optionsOf(given, map), ...fixed };
   if (op === "plan") return pmap.plan(options);
   if (op === "detach") return pmap.detach(options);
-  // If the server that set up the cluster is busy with another thread's map, this server connects by
-  // address.
+  // Each Python thread uses its own `acme serve` process. If the process that set up the cluster is busy
+  // with another thread's map, this process connects to the cluster by address.
   const client = given.client ? await Client.connect(String(given.client), { signal }) : undefined;
   return compute(pmap, { ...options, client, signal }, answers).finally(() => client?.close());
 }
