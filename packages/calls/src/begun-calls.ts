@@ -1,6 +1,6 @@
-// Records the call that each executor of a detached run started last. If a call exhausts the job's memory
-// and kills the coordinator too, or the job is suspended, the next coordinator learns from these notes
-// which calls were running.
+// Writes a note of the call that each executor (a worker's thread or process) started last in a detached
+// run. The run's coordinator may be killed along with a call that exhausts the job's memory, or be
+// suspended with the job. The next coordinator then learns from the notes which calls were running.
 
 import { fdatasync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

@@ -3,7 +3,10 @@
 export const callLimits = Object.freeze({
   /** How long a cancelled call may keep running before its worker terminates it, plus a margin. */
   cancelledMs: 750,
-  /** Maximum size of one attempt's log. The next two limit the excerpts in reports and on the terminal. */
+  /**
+   * Maximum size of one attempt's log. `logTailChars` limits the excerpt in reports, and `logShownChars`
+   * the excerpt on the terminal.
+   */
   logBytes: 1_000_000,
   logTailChars: 4_000,
   logShownChars: 64_000,
@@ -25,8 +28,8 @@ export const pythonProcessLimits = Object.freeze({
   idleMs: 10_000,
   idlePerThread: 2,
   /**
-   * A process is replaced only if it has grown, since its first call, by this fraction of a call's memory
-   * allowance.
+   * The minimum growth since its first call before a process may be replaced, as a fraction of the memory
+   * allowed per call.
    */
   grownShare: 0.1,
   /** A grown process is replaced if its next call would bring memory use above this fraction of the allowance. */
@@ -54,8 +57,8 @@ export const scriptLimits = Object.freeze({
   /** How often a run or a waiting call checks the scripts. */
   lookMs: 1_000,
   /**
-   * If a script is saved unchanged during more attempts in a row than this, the program is assumed to save
-   * it itself.
+   * How many times in a row a call is repeated because a script was saved, unchanged, while it ran. After
+   * that, the program is assumed to be saving the script itself.
    */
   repeatsAfterSaving: 2,
 });
@@ -63,7 +66,10 @@ export const scriptLimits = Object.freeze({
 export const batchScriptLimits = Object.freeze({
   /** How long a call may exceed its `--time`. SLURM checks its own time limits at this interval. */
   overTimeMs: 30_000,
-  /** A call starts in a used job only if this much time remains beyond its limit. */
+  /**
+   * A job that has already run a call starts another only if the job's remaining time exceeds the call's
+   * time limit by this much.
+   */
   jobEndMs: 60_000,
   /** The time that a script gets to set its trap before the signal of `--signal` is sent. */
   trapMs: 2_000,

@@ -73,7 +73,10 @@ export interface BatchSource {
   following(
     most: number,
   ): readonly { readonly context: ProgramContext; readonly inputs: readonly unknown[] }[];
-  /** Set while the process is ahead of the task, which must either take all answers or call this. */
+  /**
+   * Stops the batch. Set while Python is running ahead of the task; the task must then either read all
+   * remaining answers or call this function.
+   */
   stop: (() => Promise<void>) | undefined;
   /** True if the process died or was stopped, so that it may have started calls without answering them. */
   wasCutShort: boolean;
@@ -131,7 +134,7 @@ export interface ObservedFiles {
   }[];
   /** When the call or the import began and ended; only with `reads`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
-  /** For each `lru_cache` that holds files: its hits, and the files that it has opened meanwhile. */
+  /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
     readonly id: number;
     readonly hits: number;

@@ -138,7 +138,7 @@ export const programLimits = Object.freeze({
   /** Default time between SIGTERM and SIGKILL, and for child processes to exit after the program has. */
   gracePeriodMs: 5_000,
   gracePeriodMaxMs: 86_400_000,
-  /** @deprecated The grace period has replaced these three. */
+  /** @deprecated This limit and the next two have been replaced by `gracePeriodMs`. */
   cancelGraceMs: 5_000,
   /** @deprecated */
   timeLimitGraceMs: 5_000,

@@ -174,6 +174,6 @@ function createParent({ path, glob }: FilePattern): void {
       recursive: true,
     });
   } catch {
-    // The call may prepare the place itself. If it does not, the missing output is reported.
+    // The call may create the folder itself. If it does not, the missing output is reported.
   }
 }

@@ -4,8 +4,9 @@ import { join } from "node:path";
 import { orElse } from "@acme/runtime/values";
 
 /**
- * Returns how many processes of the job the kernel has killed for memory, or 0 if the job has no cgroup of its
- * own. Version 2 counts all steps on this node. Version 1 counts only the batch step, and `srun` reports the others.
+ * Returns how many of the job's processes were OOM-killed, or 0 if the job has no cgroup of its own. With
+ * cgroup v2, the count covers all steps on this node. With v1 it covers only the batch step, and `srun`
+ * reports kills in other steps.
  *
  * @param root - the root of the file system
  */

@@ -48,7 +48,7 @@ export class GroupGuard {
   }
 
   private constructor() {
-    // As an argument, the whole script would appear in `ps`.
+    // Pass the script in the environment. As an argument, all of it would appear in `ps`.
     this.#shell = spawn("/bin/sh", ["-c", 'eval "$script"', "acme-guard"], {
       env: { ...process.env, script: guardProgram },
       detached: true,

@@ -1,5 +1,5 @@
-// The log files of one call of a batch script. The script writes to them directly, as under SLURM, so its
-// two streams keep their order. What it appends is also copied to the call's log, for `acme log`.
+// The log files of one call of a batch script. The script writes to them directly, as under SLURM, so
+// stdout and stderr keep their order. New output is also copied to the call's log, for `acme log`.
 import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { batchScriptLimits } from "../limits.js";
@@ -18,7 +18,7 @@ export class ScriptLog {
     this.#copiedBytes = fstatSync(this.descriptor).size;
   }
 
-  /** Passes on what was appended since the last call, or only its end if that is very much. */
+  /** Sends the output appended since the last copy to the listener. If there is too much, sends only its end. */
   copyTo(listener: Listener): void {
     try {
       const { size } = fstatSync(this.descriptor);
@@ -37,7 +37,7 @@ export class ScriptLog {
     try {
       closeSync(this.descriptor);
     } catch {
-      // NFS reports a full quota here. Under sbatch, only the script's exit code counts too.
+      // NFS reports a full quota on close. Ignore it: as under sbatch, only the exit code decides success.
     }
   }
 }

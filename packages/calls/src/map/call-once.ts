@@ -14,7 +14,7 @@ export interface Callable {
   readonly prepare?: (() => Promise<void>) | undefined;
 }
 
-/** The value of the call, or a promise of it. */
+/** Runs one attempt of a call. Returns its value, or a promise of the value. */
 export function callOnce(job: Callable, call: CurrentCall, args: readonly unknown[]): unknown {
   const fn = job.fn as (...args: readonly unknown[]) => unknown;
   const { timeLimitMs, prepare } = job;

@@ -21,7 +21,7 @@ export interface QueueRules {
   remaining(): BatchLimits;
 }
 
-/** A call whose preparation is done once, either in its turn or when it joins a batch. */
+/** A call that is prepared only once: just before it runs, or earlier if it joins a batch. */
 export class QueuedCall {
   readonly context: CurrentCall;
   readonly own: readonly unknown[];
@@ -113,8 +113,8 @@ export class CallQueue implements BatchSource {
 }
 
 /**
- * Prepares a call for a batch. Returns false if it cannot join; any error is then raised again in the
- * call's own turn.
+ * Prepares a call for a batch, and returns false if it cannot join. An error is ignored here, because it is
+ * raised again when the task reaches that call.
  */
 function joinsBatch(call: QueuedCall, files: Set<string>): boolean {
   try {

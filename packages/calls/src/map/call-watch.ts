@@ -1,6 +1,7 @@
 // Records on a worker how calls use files: the initial versions of the files named in their arguments,
 // which of these they write, and which files Python opens. The records reach the disk before the results
-// do. The next plan uses them to decide which results are outdated.
+// do. When the run is started again, its plan (the decision on which calls to compute) uses the records to
+// find outdated results.
 import { join } from "node:path";
 import {
   appendObserved,
@@ -37,7 +38,10 @@ export interface WatchRules {
   readonly cwd: string;
   /** When the plan checked the files. */
   readonly lookedMs: number;
-  /** Files that all calls name. `folders` lists the folders whose contents are watched if a call names them. */
+  /**
+   * The files that appear in every call's arguments. `folders` lists the folders whose contents are watched
+   * when they appear in a call's arguments.
+   */
   readonly shared: readonly string[];
   readonly folders: ReadonlySet<string>;
   /** The hashes of the modules that run from stored copies, by path. */

@@ -183,7 +183,7 @@ export interface LogRules {
   readonly name: string;
   /** The log folder. Null if logs are not kept. */
   readonly logs: string | null;
-  /** If set, logs are appended to these packs instead of one file per call. */
+  /** If set, logs are appended to packs (files shared by many calls) instead of one file per call. */
   readonly logPacks?: LogPacks | undefined;
   /** Whether the output is also sent back with the result. */
   readonly isShown: boolean;

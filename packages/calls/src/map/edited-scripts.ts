@@ -35,7 +35,7 @@ const savedByProgram = new Set<string>();
 /** Checks the scripts repeatedly, either for the calls of one task or for a whole run. */
 export class ScriptWatch {
   readonly #submitted: SubmittedScripts;
-  /** The last stamp with which each file had its submitted content. */
+  /** For each file, the latest stamp (size and times) at which its content matched the submitted version. */
   readonly #verified: Map<string, FileStamp>;
   /** The scripts' stamps when the current call started. */
   #atStart: (FileStamp | undefined)[] = [];

@@ -12,7 +12,7 @@ import type { ObservedFiles } from "../task-context.js";
 const tickMs = 10;
 const secondMs = 1_000;
 
-/** When a call ran and when its plan checked the files, by this host's clock. */
+/** When a call ran, and when the run last checked its files before starting calls, by this host's clock. */
 interface CallTimes {
   readonly plannedMs: number;
   readonly startMs: number;
@@ -86,7 +86,8 @@ export class FreshFiles {
       if (!existsNow(path)) return [];
       const version = JSON.stringify([path, stamp]);
       fresh.add(version);
-      // In whole seconds, a file that each call writes anew keeps its stamp for a while.
+      // With whole-second timestamps, a file that each call rewrites can look unchanged. So count it as
+      // fresh even if the last call saw the same version.
       return [{ path, stamp, isFresh: isWholeSecond(stats.ctimeMs) || !this.#last.has(version) }];
     });
     if (fresh.size > 0) this.#last = fresh;

@@ -46,8 +46,8 @@ interface NamedFile {
 }
 
 /**
- * Whether a call has all the values in a file's path. They may be in any argument, because a function that
- * compares two subjects loads both through one cache.
+ * Whether a call's arguments include all the values found in a file's path. Their positions do not matter,
+ * because a function that compares two subjects loads both through one cache.
  */
 const fits = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
@@ -113,8 +113,9 @@ export class LastingFiles {
   }
 
   /**
-   * The files that a cache held before this call, if it had more hits than the call's own values explain. The
-   * call has then used the file of another input, such as a reference subject or the day before.
+   * Returns the files that a cache held before this call, if the cache had more hits than the call's own
+   * arguments explain. Extra hits mean that the call used another input's file, such as that of a reference
+   * subject or the previous day.
    */
   #unexplained(
     { id, hits, paths }: Caches[number],

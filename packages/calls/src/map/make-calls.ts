@@ -69,7 +69,7 @@ export interface CallJob extends Callable {
   readonly notesBegun?: boolean | undefined;
 }
 
-/** The calls of one task: the number of each, then its own values. */
+/** The calls of one task. Each row has a call's number, followed by its unshared arguments. */
 export interface SentCalls {
   /** Counted from 1. */
   readonly attempt: number;
@@ -177,8 +177,8 @@ class TaskCalls {
   async make({ rows }: SentCalls): Promise<void> {
     const { context = nobody, python } = this.#job;
     const store = this.#store;
-    // Skip measuring if calls share a task, and so are short, and there is no journal to record their
-    // usage.
+    // Skip measuring if the task has several calls (which means they are short) and the run has no journal
+    // in which to record their usage.
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
     // A call that is to run again adds nothing to the report.
@@ -270,7 +270,7 @@ class TaskCalls {
       return await running;
     } finally {
       this.#isWaiting = false;
-      // After a rejection this stays set, so that `close` ends the task with that error.
+      // If the flush fails, `#flushing` stays set, so that `close` ends the task with that error.
       if (this.#flushing) await this.#flushing;
       this.#flushing = undefined;
     }
@@ -382,7 +382,10 @@ class TaskCalls {
   }
 }
 
-/** Names the values that replace the arguments of a call which a Dask worker has already made. */
+/**
+ * Returns the report and declared outputs of a call that a Dask worker has already run. They are sent in
+ * place of the call's arguments.
+ */
 function daskOutcome({ own }: QueuedCall) {
   const [report, products] = own as readonly [PythonReport, (readonly FilePattern[] | null)?];
   const [_kind, _value, _shown, durationMs] = report;

@@ -61,7 +61,8 @@ export async function viewFolder(sign: FolderSign): Promise<FolderView> {
     const found = runAt(sign);
     if (found === "none") return { host, problem: "it does not see the folder" };
     if (found === "other") return { host, problem: "it sees another folder of that name" };
-    // Refreshes what this host has cached of a folder that was created after `run.json`.
+    // Refresh this host's NFS cache, which may not show the folder yet because it was created after
+    // `run.json`.
     existsNow(payload);
     await access(payload, constants.W_OK);
     return { host };

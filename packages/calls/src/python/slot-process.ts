@@ -22,7 +22,10 @@ import { ProcessGrowth } from "./process-growth.js";
 
 /** The description of a Python function that is sent to acme workers. */
 export interface PythonSpec {
-  /** Identifies one session of a map. Sessions never share a process, because modules may be edited between them. */
+  /**
+   * Identifies one session (a start or resume) of a map. Sessions never share a process, because modules
+   * may be edited between them.
+   */
   readonly id: string;
   readonly executable: string;
   readonly cwd: string;
@@ -153,7 +156,7 @@ class SlotProcess implements ObservedProcess {
     const { pid } = this.#python;
     this.#meter = new UsageMeter(pid ?? 0);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
-    // One grace period for the process, and one for what it leaves running.
+    // Allow two grace periods: one for the process, and one for any children that outlive it.
     this.#release = runningTask()?.beforeExecutorEnds?.(() => this.#close(), 2 * this.#graceMs);
   }
 
@@ -263,7 +266,8 @@ class SlotProcess implements ObservedProcess {
     const { batch } = this.#context;
     const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
     const keptBytes = this.#growth.harmlessBytes(this.#shareBytes);
-    // Growth is measured from the first call. A process that has grown may be replaced after any call.
+    // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
+    // grown may have to be replaced after any call.
     const isSteady = this.#calls > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
     const most = isSteady && this.#python.takesBatches ? callsPerProcess - this.#calls : 0;
     const following = batch
