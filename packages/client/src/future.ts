@@ -182,7 +182,7 @@ export class Future<T = unknown> extends RemoteValue {
     return this.key;
   }
 
-  /** @internal Resolves once the call has been passed to the core or has failed, later than `submitted`. */
+  /** @internal Resolves once the call has been queued for sending or has failed. This is later than `submitted`. */
   async handedOver(): Promise<void> {
     await this.#hold.submission.done;
   }
@@ -344,9 +344,9 @@ export class Future<T = unknown> extends RemoteValue {
 }
 
 /**
- * The futures that were given, one or many.
+ * Converts a future or an iterable of futures to an array.
  *
- * @param call - for messages, such as `"wait()"`
+ * @param call - the caller's name for error messages, such as `"wait()"`
  * @throws ArgumentError
  */
 export function futuresOf<F extends Future>(call: string, given: F | Iterable<F>): F[] {

@@ -248,7 +248,7 @@ async function expectedWorkers(session: Session, options: CallOptions) {
 /** Versions of all parts, in dask's shape. */
 export async function versions(session: Session): Promise<Record<string, unknown>> {
   const question = { op: "versions" };
-  // A worker that hangs is left out like one that fails. Dask's scheduler takes no such limit.
+  // With a timeout, the scheduler omits workers that hang. Dask's scheduler does not accept this option.
   const timeout = session.isDask ? undefined : timeoutSeconds(clientLimits.versionsMs);
   const [scheduler, workers] = await Promise.all([
     ask(session, question),

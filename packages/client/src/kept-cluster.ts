@@ -1,5 +1,6 @@
 // The interfaces between a detached run and `@acme/jobqueue`. A detached run's jobs outlive the process
-// that submitted them.
+// that submitted them. One process at a time, the coordinator, runs the scheduler and sends the calls. A
+// job's first process, the launcher, starts its worker and, when needed, a coordinator.
 
 /** @internal A cluster whose jobs outlive this process. The next process to use the name adopts them. */
 export interface KeptCluster {
@@ -10,7 +11,7 @@ export interface KeptCluster {
   readonly keeper?: JobKeeper | undefined;
 }
 
-/** @internal The interface through which a cluster reaches the detached run's process that started it. */
+/** @internal The process that started a detached run's cluster, as the cluster sees it. */
 export interface JobKeeper {
   /** Name of the run, and of its first cluster. */
   readonly runName: string;
@@ -26,7 +27,7 @@ export interface JobKeeper {
   readonly predecessor?:
     | { readonly job: string | undefined; readonly hasWorker?: boolean | undefined }
     | undefined;
-  /** The `quota` in the last demand that an earlier process has recorded for a cluster. */
+  /** Returns the last `JobDemand.quota` that an earlier process recorded for a cluster. */
   earlierQuota?(cluster: string): number | undefined;
   /** Whether the run's background process is alive. */
   isSupervised?(): boolean;
@@ -76,7 +77,7 @@ export interface RunJob {
   readonly mayHaveTimedOut?: boolean | undefined;
   /** The job that must end before this job starts. */
   readonly after: string | undefined;
-  /** Undefined unless it was cancelled. */
+  /** Who cancelled the job. Undefined if it was not cancelled. */
   readonly cancelledBy: "run" | "user" | undefined;
   readonly submittedMs: number | undefined;
   /** The latest time at which the job will end. */
@@ -101,7 +102,7 @@ export interface RunJobs {
   killedForMemory(job: string): Promise<string | undefined>;
 }
 
-/** @internal A job without a worker that may coordinate. */
+/** @internal A job that has no worker and exists only to run a coordinator. */
 export interface CandidateJob {
   readonly launcher: readonly string[];
   readonly memoryBytes: number;

@@ -30,7 +30,10 @@ export const clientLimits = Object.freeze({
   nestingDepth: 200,
   /** Keys in one gather request. */
   gatherKeys: 4_096,
-  /** The bytes fetched from a worker per request, which it holds twice. A larger result is fetched alone. */
+  /**
+   * The maximum bytes per request to a worker, which needs twice that much memory to reply. A larger result
+   * is fetched alone.
+   */
   gatherBytes: 16 * MiB,
   /** The largest result that is sent inline when its task finishes, and kept with its future. */
   keptValueBytes: 64 * KiB,
@@ -82,7 +85,7 @@ export const clientLimits = Object.freeze({
   scatterBytes: 16 * MiB,
   /** Concurrent requests per scatter. With only one, large values take 20% longer. */
   scatterParts: 2,
-  /** The scattered bytes in flight to one worker or the scheduler at which further requests wait. */
+  /** Further scatter requests to a worker or the scheduler wait once this many bytes are in flight to it. */
   scatteringBytes: 24 * MiB,
   /** Requests up to this size are exempt from `scatteringBytes`. */
   smallScatterBytes: 64 * KiB,

@@ -59,7 +59,10 @@ export interface BatchJobs {
   readonly failedStart: Promise<string>;
   /** Starts scaling to one job per remaining task; by default between 1 and the initial number of jobs. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
-  /** A call on this worker was killed for memory, which the batch system may report only when the job ends. */
+  /**
+   * Records that a call on this worker was killed for memory. The batch system may report that only when
+   * the job ends.
+   */
   noteKill(worker: string): void;
   /** Returns the limit for which a lost worker's job was killed, or undefined if there was none. */
   endOf(worker: string): Promise<JobEnd | undefined>;

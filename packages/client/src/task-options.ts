@@ -110,7 +110,7 @@ function check(options: TaskOptions & CallLimits): void {
 
 function constraintOf(options: TaskOptions): ConstraintSpec | null {
   const { workers, ranks } = options;
-  // A team has one slot and one `MPI` resource per rank.
+  // An MPI worker offers one slot and one `MPI` resource per rank.
   const resources = ranks === undefined ? options.resources : { MPI: ranks, ...options.resources };
   const fields: [keyof ConstraintSpec, unknown][] = [
     ["workers", typeof workers === "string" ? [workers] : workers],
@@ -125,6 +125,6 @@ function constraintOf(options: TaskOptions): ConstraintSpec | null {
   return given.length === 0 ? null : (Object.fromEntries(given) as ConstraintSpec);
 }
 
-/** The packer that the options ask for, else that of the function. */
+/** Returns the serializer for a function's calls: the MPI packer if `ranks` is set, or else the function's own. */
 export const packerFor = (fn: AnyFunction, { ranks }: TaskOptions): Packer =>
   ranks === undefined ? packerOf(fn) : teamPacker(ranks);

@@ -35,7 +35,10 @@ export interface CommandOptions<O extends CommandOutput = CommandOutput>
   readonly gracePeriodMs?: number | undefined;
   /** Variables added to the environment of the worker. */
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /** Working directory, and base of relative paths. Default: this process's if the worker has it, else the worker's. */
+  /**
+   * Working directory, and base of relative paths. Defaults to this process's working directory if that
+   * exists on the worker, and otherwise to the worker's own.
+   */
   readonly cwd?: string | undefined;
   /** Text for the program's standard input; default: none. */
   readonly stdin?: string | undefined;
@@ -130,7 +133,7 @@ export function commandOf(spec: CommandSpec, name: string): CommandFunction<unkn
   return fn;
 }
 
-/** Undefined unless the function was made by {@link command}. */
+/** Returns the spec of a function created by {@link command}, or undefined for any other function. */
 export const commandSpec = (fn: object): CommandSpec | undefined => specs.get(fn);
 
 /** How many inputs a function made by {@link command} needs; undefined for others. */

@@ -43,7 +43,10 @@ function refuseTaskId(spec: CommandSpec, inputs: readonly unknown[]): void {
   );
 }
 
-/** Rejects placeholders if both the first and last call cannot fill them. One bad row fails only its call. */
+/**
+ * Rejects placeholders that neither the first nor the last call can fill. Two calls are checked so that a
+ * single bad row does not stop the whole map.
+ */
 function refuseUnfilled(
   spec: CommandSpec,
   count: number,
@@ -143,13 +146,19 @@ const fileName = /^[^{}$]*\.\w+$/;
 /** Matches `>` with a fixed file name, but not `>>`, which appends. */
 const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|[\s;&|)])/g;
 
-/** @internal Returns a hash of an environment variable, whose value may be secret. It is empty if that is unset. */
+/**
+ * @internal Returns a hash of an environment variable, since its value may be secret. Returns an empty
+ * string if the variable is unset.
+ */
 export function variableHash(name: string): string {
   const value = process.env[name];
   return value ? hash("sha256", value).slice(0, 16) : "";
 }
 
-/** A batch script that is resumed from another shell would compute its remaining calls with other settings. */
+/**
+ * Rejects a batch script whose recorded environment variables have changed. A run resumed from another
+ * shell would otherwise compute its remaining calls with different settings.
+ */
 function refuseOtherVariables({ script }: CommandSpec): void {
   for (const [name, expected] of Object.entries(script?.inherited ?? {})) {
     if (variableHash(name) === expected) continue;

@@ -1,5 +1,6 @@
-// Fetches results that were not sent inline, once the program waits for them. Keys are batched into
-// requests, which are retried with backoff up to `clientLimits.failedGathers` times.
+// Fetches results once the program waits for them, unless they arrived inline (in the message that reports
+// the finished task). Keys are batched into gather requests, which are retried with backoff up to
+// `clientLimits.failedGathers` times.
 import { type Serialized, type TaskKey, wireKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";

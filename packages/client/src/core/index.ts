@@ -1,4 +1,4 @@
-// Exports the client core to its shell and to the simulator.
+// Exports the client core (a state machine without I/O) to the client's I/O code and to the simulator.
 
 export { GcTrigger } from "./gc-trigger.js";
 /** @deprecated Use `GatherRequest`. */

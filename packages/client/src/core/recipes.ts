@@ -81,7 +81,7 @@ export function graphReceived(turn: Turn, sequence: number): void {
   }
 }
 
-/** Templates are shared by many graphs, and do not count. */
+/** Estimates a graph's size without its templates (serialized functions), which many graphs share. */
 const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
   items.nbytes +
   (buffers?.nbytes ?? 0) +
@@ -105,8 +105,8 @@ export function sendAgain({ state, out }: Turn, isNew: boolean): void {
     for (const wire of (graph as NativeGraph).external) needed.add(taskKey(wire));
   }
   for (const sent of state.unacknowledged.values()) {
-    // An unacknowledged graph is resent unchanged, since a later graph may need keys that were released
-    // meanwhile. The full set of desires, which the caller sends next, releases those keys.
+    // Resend an unacknowledged graph unchanged, since a later graph may need keys that were released
+    // meanwhile. The caller then sends the full list of wanted keys, which releases the others.
     if (sent.isAgain) out.toScheduler.push(recipe(state, sent, needed));
     else out.toScheduler.push(graphUpdate(state, sent.sequence, sent.graph as NativeGraph));
   }

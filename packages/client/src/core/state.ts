@@ -1,5 +1,7 @@
-// The state, events and outbox of the client core. The state holds the futures, the messages still to be
-// sent to the scheduler, and the gathers in flight. step.ts updates it.
+// The state, events and outbox of the client core, a state machine without I/O that step.ts advances. The
+// state holds the futures, unsent messages and gathers in flight. The outbox lists actions for the shell,
+// the code that does the I/O. A template is a serialized function with its shared arguments, and a recipe
+// is a graph that is kept in case the scheduler is replaced.
 import {
   assert,
   type ClientId,

@@ -171,7 +171,7 @@ function released(turn: Turn, keys: readonly TaskKey[]): void {
     turn.state.futures.delete(key);
     turn.state.gatherAtMs.delete(key);
     if (entry.origin !== null) setOrigin(turn.state, entry, null);
-    // The scheduler has dropped our desire for a cancelled key already.
+    // Cancelled keys need no release message, because the scheduler has already released them.
     if (entry.status !== "cancelled") gone.push(key);
   }
   const { link, closed, owedReleases } = turn.state;
@@ -190,12 +190,13 @@ function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   if (state.link !== null) {
     tellCancelled(turn, known, force);
   } else if (force && !state.closed) {
-    // Only forced cancels are queued. For others, omitting the key from the desires on reconnect is enough.
+    // Queue only forced cancels. An ordinary cancel takes effect on reconnect, because the key is missing
+    // from the list of wanted keys that is sent then.
     for (const key of known) state.owedCancels.push(key);
   }
 }
 
-/** Settles keys as cancelled, whatever they were. */
+/** Marks keys as cancelled, regardless of their current status. */
 function cancelEach(turn: Turn, keys: Iterable<TaskKey>, reason: string, message: string): void {
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
@@ -372,7 +373,7 @@ const textOf = (event: unknown): string => String(Array.isArray(event) ? event[1
 
 const sequenceOf = ({ origin }: FutureEntry): number => origin?.sequence ?? -1;
 
-/** The future a report is about, or undefined if it is about none of ours. */
+/** Returns the future that a scheduler report refers to, or undefined if the report should be ignored. */
 function concerned(state: ClientState, key: WireKey): FutureEntry | undefined {
   const entry = state.futures.get(taskKey(key));
   if (entry === undefined || entry.status === "cancelled") return undefined;
@@ -431,7 +432,8 @@ function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
     if (!isKept) keys.push(entry.key);
   }
   cancelEach(turn, keys, message.reason ?? "", message.msg ?? (isUnknown ? unknownKeyText : ""));
-  // A desire for these keys may still have been in flight, and the scheduler would otherwise retain it.
+  // Release the keys, since a request for them may still be in flight and would make the scheduler keep
+  // them.
   tell(turn, "client-releases-keys", keys);
 }
 

@@ -1,5 +1,6 @@
-// Turns batches of packed calls into one columnar graph. A map of 10^5 calls becomes a handful of
-// buffers here; nothing is done per task that can be done per batch.
+// Turns batches of packed (serialized) calls into one columnar graph. The calls of a batch share a
+// template: their function and shared arguments. A task is "desired" if the client wants its result. Work
+// is done per batch wherever possible, so a map of 10^5 calls becomes a handful of buffers.
 import {
   type ConstraintSpec,
   type NativeGraph,
@@ -163,8 +164,8 @@ function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
     let start = 0;
     for (let i = 0; i < batch.packedArgs.length; i++) {
       const args = batch.packedArgs[i] as PackedValue;
-      // An update's first task does not count toward the byte limit, nor do buffers that others share with
-      // it.
+      // The byte limit excludes an update's first task, and any buffers that later tasks share with that
+      // task.
       if (tasks > 0) bytes += bytesBeyond(buffers, args);
       if (tasks >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
         updates.at(-1)?.push(...slice(batch, start, i));
@@ -182,7 +183,7 @@ function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
   return updates;
 }
 
-/** What the arguments of a task add to an update that has these buffers already. */
+/** Returns how many bytes a task's arguments add to an update that already contains `buffers`. */
 function bytesBeyond(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue): number {
   let sum = 0;
   for (const frame of frames)
@@ -216,8 +217,9 @@ function findHeld(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
   return heldOfUpdate;
 }
 
-// Lays arguments out in slabs of equally many tasks: per slab a frame of offsets and one of bytes. A
-// slab lives in the scheduler as long as one of its tasks, so slabs are kept small.
+// The arguments of a graph, split into slabs with the same number of tasks. Each slab has a frame of
+// offsets and a frame of bytes. Slabs are small, because the scheduler keeps a slab until all its tasks are
+// gone.
 interface Slabs {
   readonly slabTasks: number;
   /** u32 offsets (count + 1) and the arguments, alternating. */

@@ -65,7 +65,7 @@ const scratchBytes = 4096;
 /** The key prefix for anonymous functions. */
 const nameless = "anonymous";
 
-/** Keys `<name>-<hash>` of the calls of one template, from template and argument bytes. */
+/** Returns a key `<name>-<hash>` for each call, by hashing the serialized function and arguments. */
 export function contentKeys(
   template: PackedTemplate,
   packedArgs: readonly PackedValue[],

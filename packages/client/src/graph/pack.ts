@@ -1,5 +1,6 @@
-// Serializes ("packs") calls of a JavaScript function into one shared template and the arguments of each
-// call. Python functions, commands and MPI have their own packers; see packers.ts.
+// Serializes ("packs") calls of a JavaScript function into one template (the function and its shared
+// arguments) plus the arguments of each call. Python functions, commands and MPI have their own packers;
+// see packers.ts.
 import {
   type EncodedTemplate,
   encodeItems,

@@ -96,9 +96,9 @@ export const refuseRemote: NameRemote = (value) => {
 // only once, even if several calls share it.
 
 /**
- * The copies made in this turn of the event loop, whose calls are sent together. Later calls do not reuse
- * them: the scheduler stores another copy anyway, and allocating one here too prompts V8 to collect dropped
- * futures in time.
+ * The copies made in this turn of the event loop, shared by calls that are sent together. Later turns make
+ * new copies. The scheduler stores a new copy anyway, and allocating the same amount here prompts V8 to
+ * collect dropped futures in time.
  */
 let lastCopies: StretchMap<{ copy?: Uint8Array }> | undefined;
 

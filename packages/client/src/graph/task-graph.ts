@@ -1,5 +1,5 @@
-// Packs explicit graphs and delayed calls into batches in dependency order. Intermediate tasks are not
-// marked as desired.
+// Serializes explicit graphs and delayed calls into batches, in dependency order. Intermediate tasks are
+// not marked as desired (wanted by the client), so the scheduler can free their results.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { Delayed } from "../delayed.js";
 import { ArgumentError } from "../errors.js";

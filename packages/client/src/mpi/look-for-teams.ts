@@ -1,5 +1,5 @@
-// Warns when calls need more MPI ranks than any team has. The calls keep waiting, since a team may still
-// join.
+// Warns when calls need more MPI ranks than any team (a worker's group of MPI processes) has. The calls
+// keep waiting, since a larger team may still join.
 import { isAcmeError } from "@acme/protocol";
 import { schedulerInfo } from "../inspection.js";
 import type { Session } from "../shell/session.js";
@@ -7,7 +7,7 @@ import type { Session } from "../shell/session.js";
 /** The largest number of ranks checked so far, per client. */
 const looked = new WeakMap<Session, number>();
 
-/** Asks once for each client, and again for larger teams. */
+/** Checks that a large enough team exists. A client checks again only if its calls need more ranks than before. */
 export async function lookForTeams(session: Session, ranks: number | undefined): Promise<void> {
   if (ranks === undefined || ranks <= (looked.get(session) ?? 0)) return;
   looked.set(session, ranks);

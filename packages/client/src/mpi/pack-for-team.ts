@@ -1,5 +1,5 @@
-// Packs calls that run on several MPI ranks. Their task passes the serialized function to its worker's
-// team, where `@acme/mpi` runs it.
+// Serializes calls that run on several MPI ranks. Each task passes the function to its worker's team (a
+// group of MPI processes), where `@acme/mpi` runs it.
 import { runOnTeam } from "@acme/mpi/run-on-team";
 import { encodeTemplate, item, Snapshot, type StoredModules } from "@acme/serialize";
 import { ArgumentError, FutureUseError } from "../errors.js";

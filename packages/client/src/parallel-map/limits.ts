@@ -1,4 +1,5 @@
-// Collects the limits of maps, which are defined beside their users, under their public name.
+// Collects the limits of maps into the public `mapLimits`. Each limit is defined near the code that uses
+// it.
 
 import { callLimits } from "@acme/calls";
 import { storageLimits } from "@acme/runs/limits";

@@ -12,7 +12,7 @@ import { placedFunction } from "./package-place.js";
 import type { PythonFacts } from "./python-facts.js";
 import { modulesOf, placeOf } from "./python-function.js";
 
-/** Asks whether a function takes calls of these shapes; without shapes, for the names of its parameters. */
+/** Asks whether a function accepts arguments of these shapes. Without `shapes`, asks for its parameter names. */
 export interface CallsQuestion {
   readonly shapes?: readonly (readonly unknown[])[];
 }

@@ -1,5 +1,5 @@
-// Packs calls as pickles. As with other calls, there is a template and per-call arguments; joined, they
-// form the pickle of a task. Arguments are serialized or copied synchronously.
+// Serializes calls as pickles. Each task's pickle is joined from a template, which all calls share, and the
+// call's own arguments. Arguments are serialized or copied synchronously.
 import { CallWriter, jsCallable, type PickleNode } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";

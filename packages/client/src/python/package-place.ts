@@ -31,10 +31,10 @@ function relativeDepth(text: string): number {
 const hasInit = (folder: string): boolean => existsSync(join(folder, "__init__.py"));
 
 /**
- * A file without relative imports stays a script, so that its package's `__init__.py` does not run
- * and its neighbours are imported by their plain names.
+ * Finds the package of a file. A file without relative imports is loaded as a script, so that the package's
+ * `__init__.py` does not run and sibling modules are imported by their plain names.
  *
- * @param path - absolute
+ * @param path - the absolute path of the file
  * @returns undefined for a file outside of any package
  */
 function packagePlace(path: string, text: string, cwd: string): PackagePlace | undefined {
@@ -43,7 +43,8 @@ function packagePlace(path: string, text: string, cwd: string): PackagePlace | u
   if (depth === 0 && !hasInit(top)) return undefined;
   for (let level = 1; level < depth; level++) top = dirname(top);
   while (top !== dirname(top) && hasInit(dirname(top))) top = dirname(top);
-  // Nothing marks the top of a namespace package; `python -m` would begin in the working folder.
+  // A namespace package has no `__init__.py` to mark its top. Use the working folder as the root, as
+  // `python -m` would.
   const isNamespace = !hasInit(top) && top.startsWith(cwd + sep);
   return { root: isNamespace ? cwd : dirname(top), isMember: depth > 0 };
 }

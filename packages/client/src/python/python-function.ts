@@ -28,7 +28,7 @@ const facts = new WeakMap<object, PythonFacts>();
 /** Returns the description of a Python function, or undefined for any other function. */
 export const pythonFacts = (fn: object): PythonFacts | undefined => facts.get(fn);
 
-/** Undefined unless it is a function that Python has pickled. */
+/** Returns the pickled form of a function that Python has pickled, or undefined for any other function. */
 export function pickledOf(fn: object): PickledFunction | undefined {
   const target = facts.get(fn)?.target;
   return target?.type === "source" ? target.source.pickled : undefined;

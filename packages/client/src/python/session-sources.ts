@@ -20,7 +20,7 @@ interface Owner {
 }
 
 interface Held {
-  /** Null until the task has been posted to the core. */
+  /** Null until the task has been queued for sending. */
   readonly record: FutureRecord | null;
   /** The owner's `connectionChanges` when the task was sent. */
   readonly connection: number;

@@ -10,10 +10,10 @@ import { type CallsAnswer, type CallsQuestion, findInterpreter } from "./interpr
 import type { PythonFacts } from "./python-facts.js";
 import type { PythonFunction } from "./python-function.js";
 
-/** Not part of a run's code hash, so that runs from before this marker still match their results. */
+/** This marker is left out of a run's code hash, so that runs which predate it still match their results. */
 export const namedArgumentsMarker = "<named arguments>";
 
-/** Part of the code hash: the same input was passed as a dict before this marker existed. */
+/** This marker is part of the code hash, because it changes the call: older runs passed the input as a dict. */
 const loneInputMarker = "<named inputs>";
 
 type Call = readonly unknown[];

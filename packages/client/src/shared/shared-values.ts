@@ -193,7 +193,10 @@ function plainValue(value: unknown): unknown {
   return isText ? Object.fromEntries(entries) : new Map(entries);
 }
 
-/** Returns the value or future in a reply. For a future, calls `taken` once this client desires its key. */
+/**
+ * Returns the value or future in a reply. For a future, calls `taken` once this client holds its own
+ * reference to the key.
+ */
 export function openRecord(
   session: Session,
   record: unknown,

@@ -11,7 +11,7 @@ interface Droppable {
 /** The state of forced collections. It is global, since all clients share the heap. */
 const forced = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
-/** All that is kept of a future until V8 reports it; emptied when the future is released. */
+/** The finalization registry's entry for a future. It is emptied if the future is released explicitly. */
 export interface Ticket {
   held: Droppable | null;
 }

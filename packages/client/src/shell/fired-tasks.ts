@@ -39,7 +39,8 @@ export class FiredTasks {
     if (open.length === 0) return;
     const keys = open.map(({ key }) => wireKey(key));
     this.#session.say({ op: "client-desires-keys", keys, client: "fire-and-forget" });
-    // That message is lost if the connection breaks, whereas a desire is resent after reconnecting.
+    // Also hold a reference to each task. The fire-and-forget message is lost if the connection breaks,
+    // whereas references are resent after reconnecting.
     for (const record of open) this.#keep(record);
   }
 

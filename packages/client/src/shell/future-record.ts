@@ -1,4 +1,4 @@
-// The shell's record of each future: its latest status from the core, and its waiters. Futures with the
+// Keeps a record for each future, with its latest status and the callers waiting for it. Futures with the
 // same key have separate records, so that one can be cancelled without the others. Cancellation is final.
 import { getHeapStatistics } from "node:v8";
 import type { Serialized, TaskKey } from "@acme/protocol";
@@ -147,7 +147,10 @@ export class FutureRecords {
     return this.#first.has(key);
   }
 
-  /** Called before futures are added. Only this recounts growth in tasks, so a single large map pays nothing. */
+  /**
+   * Called before futures are added. Memory retained by more tasks is counted only here, so the tasks of a
+   * single large map do not trigger a garbage collection.
+   */
   expectMore(): void {
     this.#countTasks();
     if (this.#isGcDue()) this.#onGcDue(false);

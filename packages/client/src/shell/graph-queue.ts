@@ -1,5 +1,6 @@
-// Collects the packed calls of one turn of the event loop and posts them to the core as few graph
-// updates. Calls whose keys are all known already only add a desire.
+// Collects the calls serialized in one turn of the event loop, and posts them to the client core (the state
+// machine in `core/`) in as few graph updates as possible. If all keys of a submission already exist, it
+// only adds a reference (a "desire") to each.
 import type { TaskKey } from "@acme/protocol";
 import { planUpdates } from "../graph/build-graph.js";
 import type { TaskBatch } from "../graph/task-batch.js";
@@ -57,7 +58,7 @@ export class GraphQueue {
       const inner = tasksWithoutFuture(batches);
       const records = keys.map((key, at) => this.#records.adopt(key, at < last ? 1 : 1 + inner));
       if (known) {
-        // The desire must not overtake the graph that makes the key.
+        // Post the pending graphs first, so that a desire cannot overtake the graph that creates its key.
         this.#post(together);
         together = [];
         this.#loop.postKeys("desired", keys);

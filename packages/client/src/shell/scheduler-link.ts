@@ -194,7 +194,7 @@ export class SchedulerLink {
     this.#stream.connection.abort(reason);
   }
 
-  /** The first message is the reply to the registration; returns what came right after it. */
+  /** Consumes the registration reply, which is the first message, and returns the rest of the batch. */
   #takeReply(batch: WireMap[]): WireMap[] {
     if (this.#newcomer === undefined) return batch;
     const { options, registered } = this.#newcomer;

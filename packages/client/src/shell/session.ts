@@ -1,5 +1,5 @@
-// `Session` is the connection state behind a `Client`: it drives the core, holds the records of futures,
-// and connects and reconnects to the scheduler. It is unrelated to the session of a run.
+// `Session` is the connection state behind a `Client`. It drives the core (the state machine in `core/`),
+// tracks futures, and connects and reconnects to the scheduler. It is unrelated to the session of a run.
 
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";

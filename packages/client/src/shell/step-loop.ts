@@ -1,5 +1,5 @@
-// Drives the client core with `TurnLoop`. Merges consecutive key events of the same type, since futures are
-// created and released one at a time.
+// Drives the client's state machine (`core/step.ts`) with `TurnLoop`. Merges consecutive key events of the
+// same type, since futures are created and released one at a time.
 import { TurnLoop } from "@acme/comm";
 import type { TaskKey } from "@acme/protocol";
 import {

@@ -1,11 +1,12 @@
-// Tracks a group of calls from submission until their futures have records. The calls are packed, then
-// "named" (given keys), then posted to the core. A packing error is stored here.
+// Tracks a group of calls from submission until each has a `FutureRecord` with its status. The calls are
+// packed (serialized), then named (given keys), then posted to the core, the client's state machine. A
+// packing error is stored here.
 import type { TaskKey } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
 import type { FutureRecord } from "./future-record.js";
 
 export class Submission {
-  /** Known as soon as the calls are packed, or from the start when they do not depend on content. */
+  /** The task keys. If they are content hashes, this is null until the calls are packed. */
   keys: readonly TaskKey[] | null;
   /** One per call, once the calls are posted to the core. */
   records: readonly FutureRecord[] | null = null;

@@ -110,7 +110,8 @@ function endEarly(
     }, timeLimitMs);
     // The time limit alone must not keep the process alive.
     timer.unref();
-    // Results may be lost with their worker and computed again: the limit holds until they are released.
+    // Keep the time limit until the futures are released, since a lost result may have to be computed
+    // again.
     const isOver = (record: FutureRecord) => record.status === "cancelled";
     void submission.done.then(() => {
       whenAll(submission.records ?? [], isOver, () => timer.clear());
@@ -121,7 +122,7 @@ function endEarly(
       const records = unsettled();
       if (records.length === 0) return;
       const stopListening = onAbort(signal, () => session.giveUp(records));
-      // Signals often outlive tasks.
+      // Remove the listener once the tasks have settled, since the signal may live much longer.
       whenAll(records, (record) => record.isSettled, stopListening);
     });
   }

@@ -1,5 +1,6 @@
-// The public functions that update, consolidate and tidy the container of a run. They first check for a
-// detached run in progress, since its folder has no owner between two coordinators.
+// The public functions that update, consolidate and tidy a run's container (the HDF5 file with all
+// results). They first check for a detached run in progress, since such a run does not lock its folder
+// while it moves from one job to the next.
 import {
   consolidateRun,
   dropObjects,

@@ -1,4 +1,5 @@
-// Limits for detached runs, shared by their cores and by the commands that observe them.
+// Limits for detached runs. The coordinator is the process that sends a run's calls. A launcher is the
+// first process of each job, and the supervisor is the background process on the submitting machine.
 
 export const detachLimits = Object.freeze({
   /** A run is abandoned after this many consecutive coordinator crashes with no call finishing in between. */

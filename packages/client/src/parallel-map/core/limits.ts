@@ -1,4 +1,4 @@
-// Limits for the core of a map.
+// Limits for the state machine in step.ts, which batches, sends and retries the calls of a map.
 
 /** Limits on the number of calls in flight, and on how they are batched into tasks. */
 export const mapCoreLimits = Object.freeze({
@@ -58,8 +58,10 @@ export const mapCoreLimits = Object.freeze({
   /** The minimum expected duration of a task, since each task costs messages. */
   minBatchMs: 10,
   /**
-   * Upper limits on a task. `minBatchMs` cannot raise it above the fraction `minBatchShareMax` of a slot's
-   * calls, and it has at most `taskCalls` calls and about `taskBytes` of arguments.
+   * Upper limits on the size of a task:
+   * - `minBatchShareMax`: the largest fraction of a slot's calls that is batched to reach `minBatchMs`.
+   * - `taskCalls`: the number of calls.
+   * - `taskBytes`: the approximate size of the arguments.
    */
   minBatchShareMax: 1 / 8,
   taskCalls: 1_000,

@@ -1,5 +1,7 @@
-// The state, events and outbox of the map core. Calls are dropped from the state when they finish, and
-// payloads are passed through without being inspected.
+// The state, events and outbox of the map core, the state machine in step.ts that batches and retries
+// calls. The outbox lists actions for the shell, the code that does the I/O. A session is one start or
+// resume of a run. Finished calls are dropped from the state, and payloads are passed through without being
+// inspected.
 import type { Death } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
 

@@ -316,9 +316,10 @@ function remainingTasks(state: MapState, calls: number): RemainingTasks {
   const { tasksPerSlot, taskMs } = mapCoreLimits;
   const typicalMs = typicalDuration(state);
   const atOnce = Math.min(calls, inFlight(state));
-  // A slot needs many small calls in advance.
+  // Short calls are queued many per slot, so they keep fewer slots busy than their number suggests.
   const slots = isSmall(typicalMs) ? (atOnce * typicalMs) / (tasksPerSlot * taskMs) : atOnce;
-  // Until a call has ended its duration is a guess, which a million calls should not multiply.
+  // Until a call has finished, its duration is a guess. Count only the calls that can be in flight at once,
+  // so that a wrong guess is not multiplied by a million calls.
   const counted = typicalMs === null ? atOnce : calls;
   return {
     tasks: Math.ceil(counted * (state.tasks.size / state.sent)),
@@ -354,7 +355,7 @@ function sendWaiting(turn: Turn): void {
   }
 }
 
-/** Takes up to `most` calls from a queue, stopping if their large values add over `taskBytes` to the first call's. */
+/** Takes up to `most` calls from a queue. The large values of calls after the first are limited to `taskBytes`. */
 function takeCalls({ sizes }: MapState, queue: Queue<number>, most: number): OpenTask {
   if (sizes.size === 0) return { indexes: queue.take(most), copiedBytes: 0 };
   const inTask = new Set<LargeValue>();
@@ -423,7 +424,8 @@ function sendable(turn: Turn): number {
   }
   const typicalMs = typicalDuration(state);
   if (!state.rules.alone && typicalMs === null) {
-    // Workers may still wait in a queue or import a large library. Calls that are sent now are not batched.
+    // No call has finished, perhaps because workers are still queued or importing a large library. Limit
+    // the tasks, since calls cannot be batched until their duration is known.
     return (
       Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * slotsFor(state)) - state.tasks.size
     );

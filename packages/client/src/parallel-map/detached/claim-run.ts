@@ -1,5 +1,5 @@
-// Makes a new coordinator the owner of the run folder. This file has few imports, since many jobs may try
-// at once.
+// Makes a new coordinator (the process that sends a detached run's calls) the owner of the run folder. This
+// file has few imports, since many jobs may try at once.
 import { isAcmeError } from "@acme/protocol";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";

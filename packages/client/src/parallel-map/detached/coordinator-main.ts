@@ -1,6 +1,6 @@
-// The entry point of a detached run's launcher, supervisor and coordinator. Its arguments are the private
-// folder and a role. It loads the client package from outside this bundle, since workers import shipped
-// functions by their path. A launcher does not load the package.
+// The entry point of a detached run's processes; see launcher.ts, supervisor.ts and coordinator.ts. Its
+// arguments are the run's private folder and the role to play. The client package is loaded from outside
+// this bundle, since workers import its functions by path. A launcher does not load the package.
 import { type Request, readJson, requestPath } from "../status/records.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
 import { launch } from "./launcher.js";

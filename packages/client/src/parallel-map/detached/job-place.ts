@@ -1,4 +1,4 @@
-// The interface between a coordinator and the process that starts it: its argument and its exit codes.
+// The argument and exit codes of a coordinator, the process that sends a detached run's calls.
 import type { StartCause } from "./core/launcher.js";
 
 /** Tells a coordinator where it is running and why it was started. */

@@ -11,7 +11,7 @@ export function say(text: string): void {
   standardError.write(logLine(text));
 }
 
-/** Like `say`, for a process that must not keep the log open. */
+/** Appends a message to the run's log without keeping the file open. */
 export function appendToLog(run: Request, text: string): void {
   try {
     appendFileSync(logOf(run), logLine(text));

@@ -1,5 +1,6 @@
-// The first process of each job of a detached run: starts the job's worker, watches the owner of the run, and
-// starts a coordinator when the core says so. It stays small, since every job has one.
+// The first process of each job of a detached run. It starts the job's worker and watches the heartbeat of
+// the coordinator, the process that sends the run's calls. `core/launcher.ts` decides when to start a new
+// coordinator. The launcher stays small, since every job has one.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync } from "node:fs";
@@ -117,8 +118,8 @@ class Launcher {
 
   /**
    * Returns the heartbeat to report for a released run. The first job to see the release gets null, and
-   * starts a coordinator at once. The others get a constant value, like a silent owner's, so they try later
-   * if the first job fails.
+   * starts a coordinator at once. Other jobs get a constant value, which looks like an owner that has
+   * stopped responding. They therefore try later, in case the first job fails.
    */
   #beatOfReleased(owner: number): string | null {
     if (this.#state.isEnding || this.#state.isWarned) return null;
@@ -148,8 +149,7 @@ class Launcher {
     const place: JobPlace = { job: { name: this.#job, hasWorker: this.#state.hasWorker }, cause };
     const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(place)];
     const log = openLog(logOf(this.#run));
-    // The coordinator's stdin closes when the worker or this launcher exits, which is how it learns of
-    // that.
+    // The coordinator learns that the worker or this launcher has exited when its stdin closes.
     this.#coordinator = spawn(process.execPath, argv, { stdio: ["pipe", log ?? 2, log ?? 2] });
     if (log !== undefined) closeSync(log);
     this.#coordinator.stdin?.on("error", () => {});

@@ -1,5 +1,6 @@
-// Runs the calls of a session once its folder and cluster are ready. Reads their arguments, sends them as
-// the core decides, and records each outcome in the report and the run folder.
+// Runs the calls of a session (one start or resume of a map) once its folder and cluster are ready. Reads
+// their arguments, sends them as the core (the state machine in `core/step.ts`) decides, and records each
+// outcome in the report and the run folder.
 
 import {
   isOutOfMemory,
@@ -259,7 +260,8 @@ export class CallDispatcher {
       if (event.type !== "task-ended" || !this.#stopsForFullDisk(event)) this.#loop?.post(event);
     };
     const onLog = (index: number, text: string) => {
-      // In a packed run, Dask's workers send back what a call printed even if it is not to be shown.
+      // Check the options here too: with `output: "packed"`, Dask's workers always return a call's printed
+      // output.
       const { verbose, progress } = this.#definition.options;
       if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
     };

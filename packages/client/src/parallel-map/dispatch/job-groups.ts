@@ -35,8 +35,8 @@ export function jobGroups(
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
   const { requests = {}, count } = definition.inputs;
-  // If an earlier session ran calls, the begin time or job dependency kept from it has already been
-  // satisfied.
+  // A resumed run inherits its job options. If it has already run calls, any begin time or job dependency
+  // in those options has been satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
   const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
   const wishFor = (request: CallRequest, calls: number) =>
@@ -82,8 +82,8 @@ function firstShares(
 ) {
   const calls = left.map(({ length }) => length);
   if (options.nWorkers === undefined) return calls.map((count) => (count === 0 ? 0 : undefined));
-  // A coordinator starts with no new workers: the jobs that it adopts already use the allowance, and may be
-  // busy.
+  // A detached run's coordinator starts with no new workers. The jobs that it adopts already count towards
+  // `nWorkers`, and may be busy.
   return coordinator ? calls.map(() => 0) : shareWorkers(options.nWorkers, calls);
 }
 

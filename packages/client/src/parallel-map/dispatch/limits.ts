@@ -18,8 +18,8 @@ export const dispatchLimits = Object.freeze({
   jobStartMs: 15_000,
   jobStartShare: 0.01,
   /**
-   * Replaces `jobStartShare` for a call that was cut off before. Also the final fraction of the walltime in
-   * which a job is near its end.
+   * A fraction of the walltime with two uses. It replaces `jobStartShare` for a call that was cut off
+   * before, and a job counts as near its end when only this fraction remains.
    */
   jobEdgeShare: 0.1,
   /** Extra start-up time that is allowed for once a call is cut off for the third time. */

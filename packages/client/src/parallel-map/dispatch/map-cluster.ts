@@ -61,7 +61,7 @@ import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
 
-/** Executes the tasks that the map core creates. */
+/** Executes the tasks into which the map core (the state machine in `core/step.ts`) batches calls. */
 export interface CallSender {
   /** @param ownArgsOf - returns the per-call arguments at a position */
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void;
@@ -96,7 +96,7 @@ export interface MapTask {
   /** The function that runs on a worker. It receives the task's calls, followed by the shared arguments. */
   readonly task: (sent: SentCalls, ...shared: never[]) => Promise<CallsReport>;
   readonly shared: readonly unknown[];
-  /** The values that functions had captured when the session was requested. */
+  /** The values that functions had captured when the user started or resumed the map. */
   readonly snapshot: Snapshot | undefined;
   /** The source of a JavaScript function's modules at submission. */
   readonly stored: StoredModules | undefined;
@@ -127,7 +127,7 @@ export interface PythonCallsOfMap {
   readonly fn: AnyFunction;
   readonly layout: CallLayout;
   readonly shared: readonly unknown[];
-  /** The files that a call is declared to make. */
+  /** Returns the output files that a call has declared with `makes`. */
   readonly productsOf: (id: number, args: readonly unknown[]) => readonly FilePattern[] | undefined;
   /** The prefix of the keys of the Python tasks. */
   readonly prefix: string;

@@ -91,8 +91,8 @@ export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" |
 }
 
 /**
- * Whether the calls go to Dask's workers. They do on any existing cluster, except when it is the current
- * client's and is known to have no Dask workers.
+ * Whether the calls go to Dask's workers. That is the default on an existing cluster. The exception is the
+ * current client's cluster, if it is known to have no Dask workers.
  */
 async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean> {
   const current = local ? undefined : currentClient();
@@ -179,8 +179,8 @@ export function functionOnDask({ fn, options }: MapDefinition, context: ContextR
   const shown = isShown ? callLimits.logShownChars : 0;
   const rules: PythonCallRules = {
     name,
-    // Python does not write packs. The log is returned with the result, and the task that stores the result
-    // appends it.
+    // With packed output, many calls share a log file, which Python does not write. Instead the log is
+    // returned with the result, and appended by the task that stores the result.
     logs: logPacks ? null : logs,
     bytes: callLimits.logBytes,
     tail: callLimits.logTailChars,
@@ -194,7 +194,10 @@ export function functionOnDask({ fn, options }: MapDefinition, context: ContextR
 export const pythonValue = ([kind, value]: PythonResult): unknown =>
   kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;
 
-/** As in ACME, a single value fills a slot of one element, however many dimensions that has. */
+/**
+ * Returns the number of dimensions that one call's result should have. As in ACME, a scalar is enough if
+ * the shape has only one element, however many dimensions it has.
+ */
 function rankOf(slot: readonly number[] | undefined): number | undefined {
   return slot?.every((size) => size === 1) ? 0 : slot?.length;
 }

@@ -56,7 +56,10 @@ export class TaskSender implements CallSender {
   /** The unfinished tasks. The value is undefined while a task is being serialized. */
   readonly #records = new Map<TaskId, SentTask | undefined>();
   #sentCount = 0;
-  /** The last finished task, held while no other task exists so that the scheduler keeps the shared template. */
+  /**
+   * The last finished task. It is held while no other task exists, so that the scheduler keeps the template
+   * (the serialized function and shared arguments).
+   */
   #kept: FutureRecord | undefined;
   #hasToldRemaining = false;
   /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */

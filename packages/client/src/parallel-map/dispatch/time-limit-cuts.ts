@@ -1,6 +1,6 @@
-// Decides whether a call that runs until its job's time limit is too long for any job of that size. The
-// coordinators of a detached run save these findings, since a job often ends between two of them. No call fails
-// because of the clock: the queue must report that its job has ended.
+// Decides whether a call that was cut off by its job's time limit is too long for any job of that size. A
+// detached run saves these findings, since a job often ends while no process is coordinating the run.
+// Elapsed time alone never fails a call: the batch system must report that the job has ended.
 import type { RunJob } from "../../kept-cluster.js";
 import type { JobTime } from "../../target.js";
 import { dispatchLimits } from "./limits.js";

@@ -101,8 +101,8 @@ export class CallSizes {
     }
     if (stride === 1 && size.large.length < 2) return size;
     const isMany = stride > 1 || size.large.length > sizedEntries;
-    // A value that occurs twice in the sample is shared by the entries, so its size is not multiplied by
-    // the stride.
+    // Scale the sampled sizes up to the whole list. A value that occurs twice in the sample is assumed to
+    // be shared by the entries, so it is not scaled.
     const large: LargeValue[] = [];
     for (const value of new Set(size.large)) {
       if (isMany && size.large.indexOf(value) === size.large.lastIndexOf(value)) add(size, value);

@@ -6,7 +6,10 @@ import { asFloat, isPlainObject } from "@acme/runtime/values";
 import type { Column } from "./call-source.js";
 import { type Inputs, makeInputs } from "./inputs.js";
 
-/** Entries of `given` without references come last, and are only shown in the table. */
+/**
+ * Builds the inputs of a Python map. Entries of `given` that have no references come last; they are shown
+ * in the results table but not passed to calls.
+ */
 export function labelledInputs(count: number, given: readonly MappedArgument[]): Inputs {
   const columns: Column[] = [];
   const shared: unknown[] = [];

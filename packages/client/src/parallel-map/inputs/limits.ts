@@ -1,7 +1,7 @@
 // Limits for reading and sizing the inputs of a map.
 
 export const inputLimits = Object.freeze({
-  /** After reading this many bytes of inputs, the source waits for the core to request more. */
+  /** After this many bytes of inputs, reading pauses until the map requests more calls. */
   lotBytes: 32 * 2 ** 20,
   /** Values of at least this size count towards memory limits. Smaller values are bounded by the limit on calls. */
   largeValueBytes: 16 * 2 ** 10,

@@ -197,7 +197,7 @@ export interface CheckedStorage extends StorageRules {
   readonly notes: readonly string[];
 }
 
-// The compiler checks here that the table and `ComputeMapOptions` have the same names.
+// Has the compiler check that the table of map options and `ComputeMapOptions` list the same names.
 const names = computeOptionNames() satisfies (keyof ComputeMapOptions)[];
 mapOptions satisfies Record<keyof ComputeMapOptions, unknown>;
 
@@ -321,8 +321,8 @@ export type Output = "files" | "packed" | "single" | "serialized" | "memory" | "
 export type OnError = "throw" | "continue" | "fail-fast";
 
 /**
- * The result of `compute()`: file paths, values, the container's path (`"packed"`; in a list for `"single"`) or
- * nothing (`"none"`).
+ * The result of `compute()`, depending on `output`: file paths by default, values for `"memory"`, the
+ * container's path for `"packed"`, a list with that path for `"single"`, and nothing for `"none"`.
  */
 export type Computed<R, O extends Output, E extends OnError = "throw"> = O extends "memory"
   ? (Awaited<R> | (E extends "continue" ? undefined : never))[]

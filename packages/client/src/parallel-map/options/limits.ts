@@ -1,7 +1,7 @@
 // Limits for the options of a map, and their defaults.
 
 export const optionLimits = Object.freeze({
-  /** The delay before the first retry of a call, followed by its growth factor and its maximum. */
+  /** A call's first retry waits `backoffMs`. The delay then grows by `backoffFactor`, up to `backoffMaxMs`. */
   backoffMs: 500,
   backoffFactor: 2,
   backoffMaxMs: 60_000,

@@ -15,10 +15,10 @@ export function idleAllocationText(
   const { SLURM_JOB_ID: jobId, SLURMD_NODENAME: ownNode } = env;
   // If a call of another map started this program, that map is already using the job.
   if (!jobId || env.ACME_WORKER_JOB === jobId) return undefined;
-  // srun has started this program several times.
+  // Several tasks mean that srun has started copies of this program, which already use the allocation.
   if (Number(env.SLURM_STEP_NUM_TASKS) > 1) return undefined;
   const nodes = Number(env.SLURM_JOB_NUM_NODES ?? 1);
-  // The shell of salloc may be on the login node.
+  // Check that this process is on an allocated node, since salloc may open its shell on the login node.
   const isOnNode = local === true && ownNode !== undefined;
   if (isOnNode && nodes === 1) return undefined;
   const idle = isOnNode ? counted(nodes - 1, "other node") : counted(nodes, "node");

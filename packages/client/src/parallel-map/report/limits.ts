@@ -14,8 +14,8 @@ export const messageLimits = Object.freeze({
   /** A local map that asked for no resources gets advice only if a call took this long. */
   advisedMs: 1_000,
   /**
-   * Dashboard updates: their interval and timeout, the failures and kinds of failure per update, and the
-   * length of a text.
+   * Updates are sent to the dashboard every `newsMs`, with a timeout of `newsTimeoutMs`. Each has at most
+   * `failuresInNews` failures and `kindsInNews` kinds of failure. Its texts are cut at `newsChars`.
    */
   newsMs: 1_000,
   newsTimeoutMs: 10_000,
@@ -23,8 +23,8 @@ export const messageLimits = Object.freeze({
   kindsInNews: 10,
   newsChars: 4_000,
   /**
-   * The redraw interval of the progress bar, the interval between progress lines without a terminal, and
-   * the bar's maximum width.
+   * `barMs` is the progress bar's redraw interval, and `barColumnsMax` its maximum width. Without a
+   * terminal, a progress line is printed every `lineMs` instead.
    */
   barMs: 100,
   lineMs: 10_000,

@@ -1,4 +1,5 @@
-// Collects the counts and failures of a session. failure-text.ts formats them.
+// Collects the counts and failures of one session (a start or resume) of a map. failure-text.ts formats
+// them.
 import { errorKind } from "@acme/protocol/dashboard";
 import type { MapFailure } from "../errors/map-errors.js";
 import { kindOf } from "./failure-text.js";

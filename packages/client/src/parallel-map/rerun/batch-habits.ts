@@ -1,5 +1,6 @@
-// Warns of habits from batch scripts that give wrong results in a map, where a job makes many calls: reading the
-// array index, naming files after the job, and `#SBATCH` lines. It searches the text of the watched code.
+// Searches a map's code for batch-script habits, and warns about them: reading the array index, naming
+// files after the job, and `#SBATCH` lines. These give wrong results in a map, where one job runs many
+// calls.
 
 import type { Template } from "@acme/calls";
 import { type Reader, spellingFor } from "@acme/runtime/text";

@@ -1,5 +1,5 @@
-// One key per call, made from its arguments alone: equal arguments give equal keys, at any position
-// and whether a value is shared by all calls or listed for each.
+// Computes a key for each call from its arguments alone. Equal arguments give equal keys, regardless of the
+// call's position and of whether a value is shared or listed per call.
 import { createHash } from "node:crypto";
 import { refOf } from "@acme/runs";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
@@ -15,7 +15,7 @@ const shortened = (text: string): string =>
 /** @throws FunctionShipError for arguments that cannot leave the process */
 export async function callKeys(inputs: Inputs): Promise<string[]> {
   const { snapshot, count } = inputs;
-  // What all calls share is encoded once.
+  // Cache the keys of shared values, so that each is encoded only once.
   const known = new Map<unknown, string>();
   const keyOf = async (value: unknown): Promise<string> => {
     if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);

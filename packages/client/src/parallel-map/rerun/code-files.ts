@@ -15,7 +15,7 @@ import { isStorableModule } from "./stored-code.js";
 export interface CodeFiles {
   /** Scripts, programs and modules. They are part of the `code_hash`. */
   readonly scripts: readonly string[];
-  /** The scripts that are referenced only by other scripts. Editing them does not block a plain resume. */
+  /** The scripts that only other scripts refer to. After an edit to these, a run can be resumed without `update`. */
   readonly sourced: readonly string[];
   /** The scripts that the program itself writes. Calls must not wait when these change. */
   readonly rewritten?: readonly string[];

@@ -35,7 +35,7 @@ interface CodeRequest {
 
 export interface ComparedCode {
   readonly ofPlan: DesiredState["code"];
-  /** Phrases that describe the differences which block a plain resume. */
+  /** Descriptions of the differences that prevent resuming without `update` or `acceptNewCode`. */
   readonly blocking: readonly string[];
   /** Returns the run's list of versions after this code is accepted at the given revision. */
   versions(revision: number): CodeVersion[];

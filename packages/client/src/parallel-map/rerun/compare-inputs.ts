@@ -84,7 +84,8 @@ export async function compareInputs(
   const matched = matchCalls(earlier, keys, former && (await callKeys(former)));
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
   if (differences.length > 0 && before) {
-    // Only references of the same format can be compared.
+    // Python values are identified by references, whose format changed after version 0.3.0. Compare them in
+    // the format that the stored run uses.
     const now = pickled?.before.format === undefined ? (former ?? inputs) : inputs;
     const changes = await sharedChanges(before, now, pickled);
     if (changes.length === 0)

@@ -1,5 +1,6 @@
-// Compares a map with the run in its folder, without changing anything. Gathers the input for `plan`, and
-// decides whether a plain resume must be rejected.
+// Compares a map with the run in its folder, without changing anything. Gathers the input for `plan`, which
+// decides what to keep and recompute. Also decides whether to reject a plain resume (one without `update`
+// or `acceptNewCode`).
 
 import {
   type CallState,
@@ -95,8 +96,8 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     hashElsewhere,
   });
   files.needed.refuseMissing(map.cwd);
-  // A run without results is always updated: nothing can get mixed, and a failed first session must not
-  // block the fix.
+  // Always update a run that has no results. There are no old results to mix with new ones, and a failed
+  // first try must not stop the user from running corrected code.
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
   const { survey } = files;
@@ -109,8 +110,8 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     code: code.ofPlan,
     update: updates,
     acceptsNewCode: acceptNewCode,
-    // Be strict with Python maps, since a notebook's next cell uses the results regardless of warnings.
-    // For a batch script, a changed file may give every index another meaning.
+    // Treat changes strictly in two cases. With a Python map, a notebook's next cell would use the results
+    // despite a warning. With a batch script, a changed file may change what every array index means.
     isStrict:
       (now !== undefined && !isRestored(map.fn)) || commandSpec(map.fn)?.script !== undefined,
     redo,
@@ -136,7 +137,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   };
 }
 
-/** When a call of the run may last have been running. */
+/** Returns the latest time at which any call of the run may have been running. */
 function activeUntil({ journal }: RunState, results: ReadonlyMap<number, StoredResult>): number {
   let untilMs = Math.max(journal.lastCallMs, journal.lastEndMs - rerunLimits.endSlackMs);
   for (const { endedMs } of results.values()) untilMs = Math.max(untilMs, endedMs);

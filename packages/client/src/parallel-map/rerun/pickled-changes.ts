@@ -26,10 +26,10 @@ export function changedParts({ before, now }: PickledPair): string[] {
 }
 
 /**
- * The modules that now come from another file, as after a change of `sys.path`.
+ * Finds the modules that are now imported from a different file, as after a change of `sys.path`.
  *
  * @param used - the absolute paths of the modules that the function imports
- * @param hasMoved - the project has moved, and perhaps the folders beside it too
+ * @param hasMoved - whether the project has moved, in which case its sibling folders may have moved too
  */
 export function switchedModules(
   { before, now }: PickledPair,

@@ -9,8 +9,8 @@ import { computed, isFile, isFolder, isInstalled, moduleFiles } from "./script-p
 export function programFiles(spec: CommandSpec) {
   const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
-  // Editing these direct scripts and their Python imports blocks a plain resume, as in earlier releases.
-  // Editing other scripts only causes a warning.
+  // Find the scripts that the command names directly, and their Python imports. After an edit to these, the
+  // run refuses to resume by default, as in earlier releases. Edits to other scripts only cause a warning.
   const imports = new ScriptFollower(folder, libraries, ({ does }) => does === "imports");
   const direct = imports.follow(scripts.filter((path) => path.endsWith(".py"))).found;
   for (const path of scripts) direct.add(path);
@@ -36,8 +36,8 @@ export function programFiles(spec: CommandSpec) {
 const isFixed = (template: Template): boolean => template.every((part) => typeof part === "string");
 
 /**
- * Marks placeholders as computed. A word with a placeholder then names no file, but the rest of an `sh -c`
- * script still can.
+ * Replaces placeholders with the marker for text known only at run time. A word that contains the marker is
+ * not taken as a file name, but the other words of an `sh -c` script still are.
  */
 const fixed = (template: Template): string =>
   template.map((part) => (typeof part === "string" ? part : computed)).join("");

@@ -16,8 +16,9 @@ import { moduleFiles } from "./script-places.js";
 import { isRestored } from "./stored-code.js";
 
 /**
- * Returns the modules to store. Neighbouring modules are also listed as `scripts`, so editing them blocks a
- * plain resume; other edits only cause a warning.
+ * Returns the modules to store with the run. Those found through the function's folder or package, the
+ * working folder or PYTHONPATH are also listed as `scripts`. After an edit to these, the run refuses to
+ * resume by default; other edits only cause a warning.
  */
 export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
   const found = modulesOf.get(target) ?? neighboursByText(target);

@@ -1,5 +1,6 @@
-// Gathers the facts about files that a plan needs: the recorded and current state of the files that calls
-// use. This is done both before and after the calls run.
+// Gathers the recorded and current state of the files that calls use, to decide which results are outdated.
+// This is done both before and after the calls run. A file is "unwatched" if workers do not record what
+// calls do with it.
 import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { filesOf } from "@acme/calls";
@@ -55,9 +56,9 @@ interface FilesRequest {
   readonly record: FileRecord;
   readonly observations: Observations;
   readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs">;
-  /** When a call of the run may last have been running. */
+  /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
-  /** Whether calls have run since the last check of the files that no call watches. */
+  /** Whether any call has run since the unwatched files were last checked. */
   readonly hasUnwatchedCalls: boolean;
   /** Hashes large files. If undefined, a large file with a new timestamp counts as changed. */
   readonly hashElsewhere: HashFiles | undefined;
@@ -73,7 +74,7 @@ export interface RunFiles {
     DesiredState,
     "groupsAt" | "missingProducts" | "products" | "shown" | "spell"
   >;
-  /** File changes that no worker recorded, which the owner must record. */
+  /** File changes that no worker recorded. The process that owns the run must record them. */
   readonly unrecorded: readonly FilesLine[];
 }
 
@@ -121,9 +122,9 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
 }
 
 /**
- * Classifies changes to unwatched files, whose writer is unknown. The files count as outputs if there are
- * enough for most calls to have written one, or if they also changed during an earlier revision. Otherwise
- * they count as edited inputs.
+ * Guesses whether changed, unwatched files are outputs or edited inputs. They count as outputs if so many
+ * changed that most calls could have written one, or if they also changed during an earlier revision of the
+ * run.
  */
 function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
   const { map, storedRun, activeUntilMs, results, observations } = request;

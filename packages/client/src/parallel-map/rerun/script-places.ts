@@ -50,7 +50,10 @@ export const isFolder = (path: string): boolean => statOf(path)?.isDirectory() =
 
 export const isFile = (path: string): boolean => stampOf(path) !== undefined;
 
-/** The files that importing the Python module `a.b` runs, in the first of the folders that has any. */
+/**
+ * Returns the files that Python runs to import a module such as `a.b`. Uses the first of `folders` that
+ * contains any of them.
+ */
 export function moduleFiles(name: string, folders: readonly string[]): string[] {
   const parts = name.split(".").filter((part) => part !== "");
   for (const folder of folders) {

@@ -37,7 +37,10 @@ function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
 interface Condition {
   readonly text: string;
   readonly holds: (row: number) => boolean;
-  /** The number of the condition's values that were fitted to the failed calls, and so are not evidence for it. */
+  /**
+   * How many of the condition's parameters were derived from the failed calls. That many calls match by
+   * construction, so they are not evidence for the condition.
+   */
   readonly fitted: number;
   readonly isOneValue?: boolean;
 }

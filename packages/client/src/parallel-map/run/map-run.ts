@@ -1,6 +1,6 @@
-// Drives one session of a map: validates the options, opens the folder, gets a cluster, runs the calls and
-// finishes the container, cleaning up if a step fails. The caller iterates over the outcomes.
-// call-dispatcher.ts sends the calls.
+// Drives one session (a start or resume) of a map. Validates the options, opens the folder, gets a cluster,
+// runs the calls and finishes the container (the HDF5 file with all results), cleaning up if a step fails.
+// The caller iterates over the outcomes. call-dispatcher.ts sends the calls.
 
 import { displayAs } from "@acme/cluster";
 import { fileNameOf, type HashFiles, stackValues } from "@acme/runs";
@@ -109,7 +109,7 @@ export class MapRun<R, O extends Output = "files">
       this.#storage = storageRules(options);
       checkCallsPerProcess(definition);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
-      // A call of a batch script may have to move to another job, without taking other calls along.
+      // Do not batch the calls of a batch script, since each may have to move to another job on its own.
       if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, alone: true };
       if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });

@@ -1,4 +1,4 @@
-// Buffers the outcomes of a map's calls until the user's loop takes them. The core of the map limits
+// Buffers the outcomes of a map's calls until the user's loop takes them. The map's `maxInFlight` limits
 // how many can wait here.
 
 export class OutcomeQueue<T> {

@@ -1,5 +1,5 @@
-// Tries calls of a map on this machine before all are sent: one in this process, or a few in a worker
-// to estimate time and memory. Nothing of their results is kept.
+// Runs trial calls of a map on this machine: one call in this process, or a few in a worker to estimate
+// time and memory. Their results are discarded.
 import { randomInt } from "node:crypto";
 import { awaitResult, type CallJob, CurrentCall, programContext, UsageMeter } from "@acme/calls";
 import { LocalCluster } from "@acme/cluster";

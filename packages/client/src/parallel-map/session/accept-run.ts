@@ -1,5 +1,6 @@
-// Accepts the plan of an opened run. Every existing result first gets its own file and journal entry, so
-// that replacing the container loses nothing. Then the records are switched to the new plan.
+// Commits a run's plan, which says what to keep and what to recompute. Every existing result first gets its
+// own file and journal entry, so that the container (the HDF5 file with all results) can be replaced
+// without loss. Then the run's records are switched to the new plan.
 
 import { mkdir, rename } from "node:fs/promises";
 import {
@@ -43,7 +44,8 @@ export async function acceptRun(
   const { state, calls, planned, isInside } = run;
   const journal = await Journal.open(next.paths.journal, run.owner);
   try {
-    // A coordinator removes only broken files, since workers keep writing between coordinators.
+    // A detached run's coordinator removes only broken files. Other files may belong to workers that kept
+    // running after the previous coordinator exited.
     const removes = planned === undefined ? "broken" : "left-over";
     const results = await secureResults(state, calls, journal, { restores: !isInside, removes });
     const keptContainer = await keepContainer(run);

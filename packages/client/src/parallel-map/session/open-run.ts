@@ -1,6 +1,7 @@
-// Opens the run of a map: becomes its owner and computes a plan, without any change visible to readers. The
-// plan is accepted later, once the function and cluster have been checked, so that a rejected update loses
-// no results. A coordinator does not plan; it continues the plan that was accepted at submission.
+// Opens the run of a map: becomes its owner and computes a plan (what to keep and recompute), without any
+// change visible to readers. The plan is accepted later, once the function and cluster have been checked,
+// so that a rejected update loses no results. The coordinator of a detached run does not plan; it continues
+// the plan that was accepted at submission.
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";

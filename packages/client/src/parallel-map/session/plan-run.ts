@@ -1,5 +1,6 @@
-// Computes the plan for a map: locates and loads its run, compares the two, and prepares the records that
-// accepting the plan would write. This is read-only and does not require owning the run.
+// Computes a map's plan: which results to keep and which calls to run. Loads the stored run, compares the
+// map with it, and prepares the records that accepting the plan would write. This is read-only and does not
+// require owning the run.
 
 import { randomInt, randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -102,8 +103,8 @@ export async function planOnly(
 }
 
 /**
- * Returns the paths of this function's run. It is a guest if another function has the folder's main
- * records.
+ * Returns the paths of this function's run. If another function used the folder first, this run is a
+ * "guest" and keeps its records in a subfolder.
  *
  * @throws OutputExistsError
  */
@@ -202,15 +203,15 @@ function otherStorage(
 const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
   options.ignore === undefined ? run.ignore : [options.ignore].flat();
 
-/** Whether the plan needs a revision of its own. */
+/** Whether accepting the plan must increase the run's revision, the number that tells new results from old. */
 export function needsRevision({ state, calls, compared }: ProposedPlan): boolean {
   const { run } = state.storedRun;
   if (run.code.length === 0) return false;
   // In a folder of an older format, a stale file may have the name of a pending call's result.
   const hasCalls = compared.plan.pending.length > 0;
   const migrates = isOlderRun(run) && hasCalls;
-  // Without a new revision, the journal entry of a lost result could be mistaken for its replacement's
-  // after a crash.
+  // Replacing a lost result needs a new revision. Otherwise, after a crash, the old journal entry could be
+  // taken for the entry of the new result.
   const replacesLost = hasCalls && calls.some(({ entry, newest }) => entry && !newest);
   return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }

@@ -1,5 +1,6 @@
-// Manages a run folder during one session. The outcome of each call is recorded once in the journal, and
-// the container, `failures.json` and `provenance.json` are derived from those outcomes.
+// Manages a run folder during one session (a start or resume). Each call's outcome is recorded once in the
+// journal. The container (the HDF5 file with all results), `failures.json` and `provenance.json` are
+// derived from those outcomes. The plan says which results to keep and which calls to run.
 
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -380,7 +381,7 @@ export class RunSession {
     try {
       if (!this.lost.aborted) {
         await this.accept();
-        // Only a container has to list late results; without one their files are enough.
+        // Collect late results only if a container must list them. Otherwise their files are enough.
         if (goesOn && (kind === "files" || kind === "packed")) {
           await collectLateResults(this.#run.storedRun, this.done, (i, late) =>
             this.finished(i, late),

@@ -1,5 +1,5 @@
-// Manages the container during a session. It is created at the start, so that results can be read early,
-// and finished with the results that exist at the end.
+// Manages the container (the HDF5 file with all results of a run) while a map runs. It is created at the
+// start, so that results can be read early, and finished with the results that exist at the end.
 
 import { type Attributes, inspectFile, syncFolder } from "@acme/hdf5";
 import {
@@ -136,8 +136,8 @@ export class SessionContainer {
     const { early, results, ...content } = this.#contentOf(count);
     const { paths } = content;
     this.#content = content;
-    // A complete container is reported again, since an earlier session may have been stopped while deleting
-    // the per-call files.
+    // Return true for a container that was already complete too, since an earlier session may have been
+    // stopped while deleting the per-call files.
     let isWhole = isInside && this.#done.size === kept.size;
     if (!isInside && !isSettled) {
       await syncFolder(paths.payload);

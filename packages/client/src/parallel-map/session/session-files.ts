@@ -194,7 +194,8 @@ export class SessionFiles {
     { waits }: { readonly waits: boolean },
   ): Promise<readonly string[] | undefined> {
     const { storedRun } = this.#run;
-    // A coordinator may find that its predecessors have made all calls.
+    // A detached run's coordinator checks even if it sent no call, since earlier coordinators may have run
+    // them all.
     const hadCalls = this.#hashing !== undefined || this.#run.planned === undefined;
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#hashing;
@@ -264,7 +265,12 @@ export class SessionFiles {
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
 
-  /** @param observations - undefined before the calls, when only the files that they name matter */
+  /**
+   * Checks the run's files again.
+   *
+   * @param observations - the file accesses that calls recorded; undefined before the calls have run, when
+   *   only the files named in their arguments matter
+   */
   async #lookAgain(
     results: ReadonlyMap<number, ResultFacts>,
     observations: Observations | undefined,

@@ -1,4 +1,5 @@
-// Builds the records that a session leaves: a journal entry for each call, and its part of `provenance.json`.
+// Builds the records of a session (one start or resume of a run): a journal entry for each call, and an
+// entry in `provenance.json`.
 import { type CallFacts, type FailedEntry, type WrittenResult, writeProvenance } from "@acme/runs";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { SessionSetup } from "./session-setup.js";

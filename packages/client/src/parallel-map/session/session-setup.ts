@@ -1,5 +1,5 @@
-// Reads what a session needs once its run is open: attributes, warnings, the files to watch, and records of
-// earlier sessions.
+// Reads what a session (one start or resume) needs once its run is open: attributes, warnings, the files to
+// watch, and records of earlier sessions.
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import {
   earlierAttributes,

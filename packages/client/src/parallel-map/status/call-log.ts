@@ -53,8 +53,8 @@ export async function readCallLog(
   let shown = "";
   for (let looks = 1; ; looks++) {
     const startMs = performance.now();
-    // Read the run's state, then the call's, then the log, so that no output is missed if either ends in
-    // between.
+    // Read the run's state, then the call's state, then the log. In this order no output is missed if the
+    // run or the call ends in between.
     const mayGoOn = await isUnderWay(storedRun);
     const state = await RunState.load(storedRun);
     const [call] = (await state.callsAt([positionOfCall(storedRun, id)])) as [CallState];

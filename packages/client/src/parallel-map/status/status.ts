@@ -108,7 +108,7 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
     return state.ending ?? { state: "died", cause };
   }
   const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
-  // The queue shows a job as running for minutes after its node was lost.
+  // Check the heartbeat too, since the queue shows a job as running for minutes after its node was lost.
   const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.silentMs;
   const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
   // Version 0.2.0 did not record which job coordinates.

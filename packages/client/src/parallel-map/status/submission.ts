@@ -1,5 +1,6 @@
-// Finds the detached run of a run folder without trusting the folder's record of it. Paths come from
-// where the run was found and from this user's ACME_HOME; the record contributes a validated name.
+// Finds the detached run of a run folder. The folder's record could be forged, so its paths are not
+// trusted. Paths are built from the folder's actual location, this user's ACME_HOME, and a validated name
+// from the record.
 import { realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
@@ -14,7 +15,7 @@ export interface FoundSubmission extends Submission {
   readonly otherOwner?: string | undefined;
   /** The private folder named in the record, if it is outside this ACME_HOME. It must not be written to. */
   readonly keptElsewhere?: string | undefined;
-  /** Where its folder was when it was submitted, if it was moved before the run ended. */
+  /** The run folder's path at submission. Set only if the folder was moved before the run ended. */
   readonly movedFrom?: string | undefined;
 }
 

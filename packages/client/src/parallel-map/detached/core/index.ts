@@ -1,5 +1,5 @@
-// Exports the cores of a detached run's processes, so that a simulated queue can test them together with
-// the cluster cores.
+// Exports the state machines of a detached run's processes, so that tests can run them against a simulated
+// queue, together with the state machines of clusters.
 export {
   causeOfGivingUp,
   hasStopped,
