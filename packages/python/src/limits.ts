@@ -1,4 +1,6 @@
-// The size limits of pickles and Python's answers, and the timeouts of Python processes.
+// The size limits of pickles and Python's answers, and the timeouts of Python processes. The helper is the
+// process that unfolds (materializes) Dask graphs for the scheduler. It returns tasks in blocks called
+// slabs.
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;

@@ -155,7 +155,7 @@ export interface PythonCallRules {
   readonly name: string;
   /** The log folder, or null to keep no logs. */
   readonly logs: string | null;
-  /** The maximum size of a log. `tail` and `shown` are the characters returned from its end and start. */
+  /** The maximum size of a log. Its last `tail` and first `shown` characters are also returned to the client. */
   readonly bytes: number;
   readonly tail: number;
   readonly shown: number;

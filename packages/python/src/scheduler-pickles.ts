@@ -63,11 +63,11 @@ const readsMonitorCount = (part: unknown): boolean =>
 const progressModule = "distributed.diagnostics.progressbar";
 
 /**
- * Reads what a progress bar of dask wants to follow.
+ * Reads which tasks a Dask progress bar wants to track.
  *
- * @param setup - the pickled function
- * @returns null if it is another function, or groups tasks in a way that only Python could
- * @throws PickleFormatError if it is no pickle
+ * @param setup - the progress bar's pickled setup function
+ * @returns null for any other function, or if grouping the tasks would require running Python
+ * @throws PickleFormatError if the pickle is invalid
  */
 export function progressWish(setup: Uint8Array): ProgressWish | null {
   const closure = closureOf(readPickle(setup));

@@ -22,7 +22,7 @@ def main() -> None:
         del sys.path[0]
     package = sys.modules["_acme"] = type(sys)("_acme")
     package.__path__ = [folder]
-    # Create the wire first: it redirects stdout before any import can print.
+    # Create the message channel (the wire) first: it redirects stdout before any import can print.
     wire = __import__("_acme.wire").wire.Wire()
     program, *others = (getattr(__import__("_acme." + one), one) for one in ROLES[sys.argv[1]])
     program.serve(wire, *others)

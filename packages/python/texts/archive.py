@@ -44,7 +44,8 @@ class Entries:
 
     def begin_call(self) -> None:
         self._last, self._used = self._used, {}
-        # Reference cycles could keep the previous call's modified pages in memory.
+        # Collect garbage, since reference cycles could keep the previous call's memory-mapped
+        # files, and their modified pages, alive.
         for generation in (1, 2):
             if any(one() is not None for one in self.maps):
                 gc.collect(generation)

@@ -73,7 +73,8 @@ def serve(wire: Any) -> None:
     project = places.Places(modules.project_of(facts))
     search = imports.Search(stored, project, sys.path, facts.get("package", {}).get("root"))
     examined = examine(request, name, search)
-    # Sent first, because importing the user's module may fail, hang or end the process.
+    # Send this answer before checking the calls, because importing the user's module may fail,
+    # hang or end the process.
     answer({**interpreter, **examined})
     if "calls" not in request or examined["problem"]:
         return

@@ -132,7 +132,7 @@ def _near_miss(function: Function, request: Request) -> str:
 
 
 def _forwards_keywords(wrapper: Function) -> bool:
-    """Whether a wrapper passes its ``**kwargs`` on untouched: others may drop or rename some."""
+    """Whether a wrapper forwards its ``**kwargs`` without dropping or renaming any."""
     code: Any = wrapper if inspect.isfunction(wrapper) else type(wrapper).__call__
     if not inspect.isfunction(code):
         # Assume that a wrapper written in C, such as lru_cache, forwards them.

@@ -13,7 +13,8 @@ import traceback
 import types
 from typing import Any, NoReturn
 
-#: ``python-child.ts`` passes the user's stdin and stdout as fds 3 and 4; the wire uses 0 and 1.
+#: ``python-child.ts`` passes the user's stdin and stdout as fds 3 and 4, because fds 0 and 1 carry
+#: the messages to and from Node (the "wire").
 USERS_STREAMS = {3: 0, 4: 1}
 #: How many characters of a return value are shown.
 VALUE_CHARS = 1000
@@ -38,7 +39,8 @@ def refuse_breakpoints() -> None:
 def attach() -> None:
     """Connects stdin and stdout to the user's terminal."""
     for given, standard in USERS_STREAMS.items():
-        # If a wrapper script closed the fd, the wire has reused its number as non-inheritable.
+        # Skip a non-inheritable fd. It means that a wrapper script closed the user's stream, and
+        # the wire has reused its number.
         with contextlib.suppress(OSError):
             if os.get_inheritable(given):
                 os.dup2(given, standard)

@@ -39,12 +39,14 @@ class Watch:
         raise NotImplementedError
 
     def end(self) -> bool:
-        """Undoes what the watch has set up. True if the call has seeded the generator."""
+        """Stops watching, and returns whether the call seeded the generator."""
         return False
 
 
 class _NotesSeeding(_random.Random):
-    """Intercepts seeding: it follows random.Random in the MRO, so super() calls arrive here."""
+    """Intercepts seeding. This class follows random.Random in the MRO, so that class's super()
+    calls arrive here.
+    """
 
     __slots__ = ()
 
@@ -81,7 +83,10 @@ class StandardWatch(Watch):
 
 
 class RandomStateWatch(Watch):
-    """Detects seeding through the seed sequence, which seed() drops and draws never read."""
+    """Detects seeding by checking the generator's seed sequence, which seed() discards.
+
+    Drawing numbers never reads the sequence, so it can serve as a marker.
+    """
 
     def __init__(self, generator: Any) -> None:
         super().__init__(generator)
@@ -110,7 +115,9 @@ class RandomStateWatch(Watch):
         self._bits.__setstate__((self._bits.state, sequence))
 
     def _has_continued(self) -> bool:
-        """Whether the next numbers are found in a replay of the stream from before the call."""
+        """Replays the stream from its state before the call, and returns whether it contains the
+        generator's next numbers. If it does, the call has not seeded the generator.
+        """
         replay = type(self._bits)()
         replay.state = self._bits.state
         wanted = replay.random_raw(2)
@@ -220,7 +227,7 @@ class Draws:
 
 def _find_generators(own_module: str) -> dict[str, tuple[Any, type[Watch]]]:
     kinds = {_loaded(module, name): kind for module, name, kind in KINDS}
-    # By identity, since a metaclass may make a class unhashable.
+    # Look classes up by id, since a metaclass may make a class unhashable.
     kind_of = {id(cls): kind for cls, kind in kinds.items() if cls is not None}
     found: dict[int, tuple[str, Any]] = {}
     for name, value in _candidates(own_module):

@@ -27,7 +27,8 @@ class Ending:
         self.has_begun = False
         self._forking = threading.local()
         signal.signal(signal.SIGTERM, self._on_signal)
-        # Runs last. Python removes its handlers before it flushes files, but leaves SIG_IGN.
+        # Ignore SIGTERM in the last exit handler. Python removes its signal handlers before it
+        # flushes files, but leaves SIG_IGN in place.
         atexit.register(signal.signal, signal.SIGTERM, signal.SIG_IGN)
         os.register_at_fork(
             before=self._block, after_in_parent=self._unblock, after_in_child=self._leave_child

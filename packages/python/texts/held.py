@@ -50,9 +50,9 @@ class _Pickler(pickle.Pickler):
 def pickled(
     value: Any, may_hold: bool
 ) -> tuple[bytes, list[int | None], list[memoryview], list[memoryview]]:
-    """The pickle, the sizes of its buffers, the buffers to send at once, and those to hold.
+    """Returns the pickle, the sizes of its buffers, the buffers to send now, and those to hold.
 
-    The size of a buffer that is sent is None.
+    The size is None for each buffer that is sent now.
     """
     file = io.BytesIO()
     buffers: list[pickle.PickleBuffer] = []

@@ -1,9 +1,9 @@
 """Finds the user's modules that a function may import, without running any of them.
 
 Importing can take minutes, need a GPU or write files, so it is left to the workers. The search uses
-the interpreter's own finders and follows simple changes to ``sys.path``. Calls record any imports
-that it misses. It also runs in the user's kernel, so it must not change ``sys.path`` or
-``sys.modules``.
+the interpreter's own finders and follows simple changes to ``sys.path``. Any import that the search
+misses is recorded when a call runs. This code also runs in the user's Jupyter kernel, so it must
+not change ``sys.path`` or ``sys.modules``.
 """
 
 from __future__ import annotations
@@ -57,8 +57,8 @@ class Search:
         self._places = places
         self._is_users_module = functools.cache(places.is_users_module)
         self._specs: dict[str, ModuleSpec | None] = {}
-        #: Maps each file to whether it is a "neighbour": reached only through the function's folder
-        #: or package, the working folder or PYTHONPATH.
+        #: Maps each file to whether it is a "neighbour". A neighbour is reached using only these
+        #: places: the function's folder, its package, the working folder and PYTHONPATH.
         self.found: dict[str, bool] = {}
         variable = os.environ.get("PYTHONPATH", "").split(os.pathsep)
         self._usual = {os.path.abspath(one) for one in [*places.project, *variable, root or ""]}
@@ -142,11 +142,12 @@ class Search:
             text = self._stored.texts.get(path) or pathlib.Path(path).read_bytes()
             nodes = _followed_nodes(text, path)
         except (OSError, SyntaxError, ValueError, RecursionError):
-            # Python says what is wrong with the file if a call ever imports it.
+            # Skip the file. Python reports the problem if a call ever imports it.
             return
         scope: dict[str, Any] = {"__builtins__": {}, "__file__": path, "str": str}
         for node in nodes:
-            # Most expressions use names that are not in this scope.
+            # Most statements use names that are missing from this scope, so they raise and are
+            # skipped.
             with contextlib.suppress(Exception):
                 _follow_paths(node, scope, self._path)
             with contextlib.suppress(ImportError, ValueError):
@@ -155,7 +156,8 @@ class Search:
 
 def _startup_finders() -> list[Any]:
     """Returns the finders that a fresh process also has, such as those of editable installs."""
-    # sys.modules is in order of completion, so the imports of .pth files come before `site`.
+    # Find the modules that .pth files imported. They precede `site` in sys.modules, which lists
+    # modules in the order in which their imports finished.
     early = set(itertools.takewhile(lambda name: name != "site", list(sys.modules)))
     # This finder imports setuptools when queried, and never finds a user's file.
     early.discard("_distutils_hack")

@@ -23,7 +23,7 @@ from typing import Any
 
 #: A file's size, mtime, inode, ctime and device. The times are in nanoseconds.
 Stamp = tuple[int, int, int, int, int]
-#: What happened, to which path, and its stamp, hash or former path.
+#: The kind of event, the file's path, and a detail: its stamp, hash or former path.
 Event = tuple[str, str, Any]
 
 #: How many files opened for both reading and writing are rechecked after each call.
@@ -85,7 +85,7 @@ class Observer:
                 self.note("read", path, stamp)
             raise
         if access == "read" and stamp is None:
-            # NFS may have remembered that the name was missing.
+            # Stat again, since NFS may have cached that the file did not exist.
             stamp = _stamp(path)
         if access == "rename":
             self.note("rename", path, self._absolute(args[0] if args else keywords["src"]))
@@ -237,7 +237,7 @@ class Reports:
         opened = [(path, stamp) for kind, path, stamp in events if kind in ("read", "update")]
         reads = []
         for path, stamp in dict.fromkeys(opened):
-            # Tracebacks and `inspect` read the files of modules.
+            # Ignore reads of module files, which tracebacks and `inspect` cause.
             if not stamp or path in written or path in self._modules or self._stored.has(path):
                 continue
             reads.append({"path": path, "stats": _node_stats(stamp)})

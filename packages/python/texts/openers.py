@@ -124,7 +124,9 @@ _callbacks: dict[str, list[Callable[[types.ModuleType], None]]] = {}
 
 
 def after_import(name: str, callback: Callable[[types.ModuleType], None]) -> None:
-    """Passes a module to the callback before its importer gets it, or at once if it is loaded."""
+    """Calls the callback with a module as soon as that is imported, before the importing code can
+    use it. If the module is already loaded, calls it at once.
+    """
     _callbacks.setdefault(name, []).append(callback)
     if name in sys.modules:
         callback(sys.modules[name])
@@ -202,7 +204,7 @@ def _wrap_constructor(kind: Any, opening: Function) -> None:
 
 
 class _StandsIn(abc.ABCMeta):
-    """Makes instances of the original class, as compiled code creates, pass ``isinstance``."""
+    """Lets instances of the original class, which compiled code creates, pass ``isinstance``."""
 
     def __instancecheck__(cls, instance: object) -> bool:
         return cls.__subclasscheck__(type(instance))

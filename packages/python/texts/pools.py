@@ -22,7 +22,7 @@ from .places import Places
 #: An upper bound on a call's variables, which are a few numbers and one path.
 VARIABLES_BYTES = 65_536
 
-#: Evaluated by a new interpreter, which does not know where this package is.
+#: Code that a new interpreter evaluates to locate this package and call ``adopt``.
 BOOTSTRAP = (
     "(lambda sys: setattr(sys.modules.setdefault('_acme', type(sys)('_acme')), '__path__', path))"
     "(__import__('sys')) or __import__('_acme.pools').pools.adopt(**state)"
@@ -112,7 +112,8 @@ def adopt(
     variables.follow()
     _hand_down(finder, variables, observer)
     if call is not None:
-        # The pool's tasks name functions and classes of the call's `__main__`.
+        # Recreate the call's `__main__`, since the pool's tasks refer to its functions and
+        # classes.
         from .archive import Archive
 
         facts, references = call

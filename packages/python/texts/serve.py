@@ -80,7 +80,8 @@ class Answers:
             head, body, sent, kept = self._outcome(step)
             with self._ending.between_calls():
                 reports = self._calls.reports
-                # Report first: measuring usage and printing the marker would count as call writes.
+                # Report file activity first. Measuring usage and printing the output marker both
+                # write, and would be attributed to the call.
                 has_result = request["op"] == "call" and head["outcome"] == "done"
                 head["files"] = reports and reports.take(has_result)
                 sent_bytes = len(body) + sum(buffer.nbytes for buffer in sent)
@@ -99,12 +100,13 @@ class Answers:
                 return
 
     def _outcome(self, step: Callable[[], Any]) -> tuple[dict[str, Any], bytes, Any, Any]:
-        """The head and body of an answer, the buffers to send after it, and those to hold."""
+        """Returns an answer's head and body, the buffers to send now, and the buffers to hold."""
         calls, start = self._calls, time.perf_counter()
         head: dict[str, Any] = {"outcome": "done", "isLast": False}
         try:
             body, head["buffers"], sent, kept = held.pickled(step(), calls.holds_arrays)
-            # A failed call's digests go with the next result, since only results are compared.
+            # Send the random generators' states only with a result, since only results are
+            # compared. A failed call's states go with the next result.
             head["randomStates"] = (calls.draws and calls.draws.take()) or None
         except BaseException as error:
             sent, kept = [], []
@@ -149,7 +151,7 @@ class Calls:
     def _observe(self, facts: dict[str, Any]) -> None:
         if self._observer is None:
             self._variables, self._observer = pools.share(self._finder, modules.project_of(facts))
-        # Jupyter sets this for its kernels, and that backend needs a notebook to draw in.
+        # Unset Jupyter's inline Matplotlib backend, which needs a notebook to draw in.
         if "pickled" in facts and "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
 
@@ -209,9 +211,8 @@ class Calls:
         os.write(self._output, self._marker)
 
     def batch(self, heads: list[Any], request: Sequence[bytes]) -> list[Callable[[], Any]]:
-        """Returns a step for each call.
-
-        An argument without pieces repeats that of the previous call, even if that call never ran.
+        """Returns a function that runs each call. An argument that was sent without data has the
+        same value as in the previous call, even if that call never ran.
         """
         pieces = iter(request)
         steps: list[Callable[[], Any]] = []
@@ -321,7 +322,7 @@ class Usage:
         faults = own.ru_minflt + own.ru_majflt
         # Memory cannot grow without a page fault, and most short calls have none.
         peak = self._resident if faults == self._faults else self._read_memory(own.ru_maxrss)
-        # A large answer is about to be freed, which the next reading has to show.
+        # Force a new reading after a large answer, since freeing it causes no page fault.
         self._faults = faults if answer_bytes < held.OUT_OF_BAND_BYTES else -1
         if children.ru_maxrss > self._children_peak:
             self._children_peak = children.ru_maxrss

@@ -201,7 +201,10 @@ const isTame = (name: string): boolean => tame.has(name) || /^dask\._task_spec:\
 
 const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
 
-/** Returns the name that Python must support for a call to succeed, or null if the call may fail anyway. */
+/**
+ * Returns the name that Python must be able to import for this call to succeed. Returns null if the call
+ * could fail even when the import works.
+ */
 function callableName({ callable, maker, args }: PyObject): string | null {
   if (maker?.is(cloudpickle, "subimport")) return `${String(args[0])}:`;
   if (maker !== undefined) return isTame(nameOf(maker)) ? nameOf(maker) : null;

@@ -1,5 +1,5 @@
-// Parses the answers of materialize.py into an unfolded graph: columns with an entry per task, and slabs of
-// run specs, which stay pickled.
+// Parses the answers of materialize.py into an unfolded (materialized) Dask graph. The graph has columns
+// with an entry per task, and slabs: blocks of run specs, which stay pickled.
 import {
   decodeMessage,
   isAcmeError,

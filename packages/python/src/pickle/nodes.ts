@@ -2,9 +2,9 @@
 // `values/` converts these nodes to JavaScript values.
 
 /**
- * One value of a pickle. `null` is None, a number or bigint an int or float, bytes a `bytes` or
- * `bytearray`, an array a list, a Map a dict and a Set a set. A Map may have keys that are equal only
- * in Python's eyes, such as two tuples.
+ * One value of a pickle. `null` stands for None, numbers and bigints for ints and floats, and Uint8Array
+ * for `bytes` and `bytearray`. Arrays, Maps and Sets stand for lists, dicts and sets. A Map may have
+ * distinct keys that Python would consider equal, such as two tuples with the same items.
  */
 export type PickleNode =
   | null

@@ -56,7 +56,7 @@ interface ProcessFiles {
   }[];
   /** When the request began and ended. Present only together with `reads`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
-  /** For each `lru_cache` that holds files: its hits, and the files that it has opened meanwhile. */
+  /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
     readonly id: number;
     readonly hits: number;
@@ -282,7 +282,8 @@ export class CallProcess {
       frames.push(frame);
     }
     if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
-    // Printed output arrives on another pipe. Wait up to two turns, as that pipe may have just been polled.
+    // Printed output arrives on a separate pipe. Wait up to two turns of the event loop for it, since the
+    // current turn may already have polled that pipe.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
     if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };

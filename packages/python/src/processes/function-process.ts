@@ -1,5 +1,5 @@
-// Controls the Python process that runs functions sent with `run_on_scheduler`. Unlike the helper that
-// unfolds graphs, it lives as long as the scheduler, because functions may leave state in it.
+// Controls the Python process that runs functions sent with `run_on_scheduler`. Unlike the process that
+// materializes Dask graphs, it lives as long as the scheduler, because functions may leave state in it.
 import { decodeMessage, encodeMessage, type WireValue } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
 import { PythonError } from "../errors.js";

@@ -1,5 +1,5 @@
-// Manages the scheduler's Python helper process, which unfolds graphs one request at a time. The helper
-// starts on first use and is restarted if it dies, with a pause if it keeps dying.
+// Manages the scheduler's Python helper process, which unfolds (materializes) Dask graphs one request at a
+// time. The helper starts on first use and is restarted if it dies, with a pause if it keeps dying.
 import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";

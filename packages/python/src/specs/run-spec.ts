@@ -164,7 +164,8 @@ class SpecReader {
     }
     for (const [index, key] of keys.items.entries()) {
       const value = values[index];
-      // Skip references: they have the same key outside, and would look like self-references.
+      // Skip inputs that refer to other tasks. They have the same key inside and outside the fused task, so
+      // they would look like self-references.
       const place: SpecPlace = { of, attribute: "args", item: index + 3 };
       const spec = value === undefined ? undefined : this.read(value, place, depth);
       if (spec !== undefined && spec.type !== "ref") tasks.set(keyOfNode(key), spec);

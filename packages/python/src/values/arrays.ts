@@ -137,7 +137,7 @@ export const entriesOf = (short: string): number => kinds[short.slice(1)]?.entri
 const withOrder = (short: string): string => (short.endsWith("1") ? `|${short}` : `<${short}`);
 
 function aligned(bytes: Uint8Array, entryBytes: number): Uint8Array {
-  // A slice of a Buffer would be a view.
+  // Copy unaligned bytes with the constructor, because `slice` on a Buffer returns a view.
   return bytes.byteOffset % entryBytes === 0 ? bytes : new Uint8Array(bytes);
 }
 

@@ -106,7 +106,8 @@ function partsOf(
   if (entries !== null) return entries;
   // A named tuple.
   if (made === "new" && args.length > 0) return args;
-  // A frozen dataclass with slots has a list; another class with slots has two dicts or None.
+  // The state of a frozen dataclass with slots is a list. For other classes with slots it is a pair, each
+  // part of which is a dict or None.
   if (state instanceof Map || Array.isArray(state)) return state;
   if (!(state instanceof PyTuple)) return undefined;
   return new Map(state.items.flatMap((one) => (one instanceof Map ? [...one] : [])));
