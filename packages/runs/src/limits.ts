@@ -1,4 +1,5 @@
-// Limits for run folders: their files, the container, the table, and the watching of input files.
+// Limits for run folders: their files, the container (the HDF5 file with all results), the results table,
+// and the watching of input files.
 
 const MiB = 2 ** 20;
 
@@ -35,18 +36,21 @@ export const storageLimits = Object.freeze({
   smallBytes: 16_384,
   /** Maximum files behind a virtual dataset. macOS lets a program open 256 files, and two runs may be open. */
   viewFiles: 100,
-  /** Maximum elements of a result that is sent with its report, and of all such results that the client keeps. */
+  /**
+   * A result with up to `elementsTold` elements is also sent to the client in its task's report. The client
+   * keeps up to `elementsKept` such elements in total.
+   */
   elementsTold: 64,
   elementsKept: 2 ** 23,
   /**
-   * Maximum size of a serialized result that is sent with its report, and of all such results awaiting
-   * earlier calls.
+   * A serialized result of up to `contentBytes` is also sent to the client. The client processes these in
+   * call order, and buffers up to `contentsWaitingBytes` while it waits for earlier calls.
    */
   contentBytes: 4_096,
   contentsWaitingBytes: 2 ** 26,
   /**
-   * Limits for inputs in the container: characters per value, bytes per column, and recorded calls of lazy
-   * inputs.
+   * Limits for inputs in the container: `inputChars` per value and `inputsBytes` per column. Lazy inputs
+   * are recorded for up to `inputsTaken` calls.
    */
   inputChars: 1_000,
   inputsBytes: 2 ** 26,
@@ -72,12 +76,12 @@ export const storageLimits = Object.freeze({
 
 /** Limits for packs, the files to which results and logs are appended. */
 export const packLimits = Object.freeze({
-  /** How long a writer keeps its pack open, and how many writers a thread keeps: two for each run. */
+  /** A writer keeps its pack open for `openMs`. A thread keeps up to `writersKept` writers; each run needs two. */
   openMs: 1_000,
   writersKept: 64,
   /** Maximum bytes per `write` system call. */
   writeBytes: 1024 * MiB,
-  /** Bytes that are read at a time to find records, and records that are found in one turn of the event loop. */
+  /** A pack is scanned in blocks of `scanBytes`, yielding to the event loop after `recordsPerTurn` records. */
   scanBytes: 2 ** 16,
   recordsPerTurn: 5_000,
   /** Maximum size of a record's header and notes. A larger length is treated as corruption. */
@@ -129,8 +133,8 @@ export const rerunLimits = Object.freeze({
   folderEntries: 10_000,
   folderFiles: 500_000,
   /**
-   * Each call checks up to this many shared files, and scans a folder only if at most `callsPerFolder`
-   * calls name it.
+   * Each call checks up to `sharedFilesPerCall` shared files. A call scans a folder only if that folder
+   * appears in the arguments of at most `callsPerFolder` calls.
    */
   sharedFilesPerCall: 32,
   callsPerFolder: 32,

@@ -1,6 +1,6 @@
-// Builds the members of a container that holds copies of the results. Such a container opens quickly,
-// allows any number of readers, and can be shared without other files. Small results come from the workers'
-// reports, and the rest from their files.
+// Builds the members of a container (a run's combined HDF5 file) that holds copies of the results instead
+// of links. Such a container opens quickly, allows any number of readers, and can be shared without other
+// files. Small results come from the workers' reports, and the rest from their files.
 
 import {
   type Attributes,

@@ -89,7 +89,7 @@ export async function endContainer(
   content: ContainerContent,
   { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
-  // HDF5 cannot link to a record of a pack.
+  // Always copy packed results. They share files, and HDF5 cannot link to a part of a file.
   if (content.kind === "packed") return { isWhole: await holdResults(content) };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
   if (holds || (!content.isLinked && hasRoom(content))) {
@@ -119,7 +119,7 @@ export function isCopied(
   isLinked: boolean,
 ): boolean {
   const arrays = results.filter(({ shapes }) => shapes !== undefined);
-  // The fields of objects are in every container.
+  // The fields of object results are always copied, even into a container that otherwise has links.
   if (arrays.length < results.length || run.output === "packed") return true;
   if (isLinked) return false;
   if (run.resultShape !== null && (run.count ?? arrays.length) > storageLimits.viewFiles)

@@ -1,5 +1,6 @@
-// Collects the fields of results that are objects into columns for the container. Scalars and small arrays
-// are kept in memory; for large arrays, only their location is kept.
+// Collects the fields of object results into columns for the container (a run's combined HDF5 file). A cell
+// is one call's value in a column. Scalars and small arrays are kept in memory; for large arrays, only
+// their location is kept.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
@@ -212,9 +213,9 @@ class FieldCollector {
   }
 
   /**
-   * Yields each position with the scalar datasets that also belong in columns, as in the table. These are
-   * the members of named tuples, and of plain tuples if a result containing `None` has already created the
-   * column.
+   * Yields each call's position with the scalar datasets that should also appear in columns, as they do in
+   * the table. Members of named tuples always do. Members of plain tuples do only if the column exists
+   * already, because another call's tuple contained `None`.
    */
   *singleOutputs(results: readonly (WrittenResult | undefined)[]): Generator<[number, Output[]]> {
     const begun = [...this.#columns.values()]

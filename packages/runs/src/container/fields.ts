@@ -1,4 +1,4 @@
-// Flattens values into named fields, in the same way for the container and the table.
+// Flattens values into named fields, in the same way for a run's HDF5 container and its results table.
 import { convert, type NDArray } from "@acme/hdf5";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { rawNumber } from "../inputs/call-layout.js";

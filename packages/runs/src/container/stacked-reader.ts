@@ -63,8 +63,8 @@ export class StackedReader {
     const { shape, contiguous } = whole;
     const { stackAt } = layout;
     const [first = 0, last = 0] = [positions[0], positions.at(-1)];
-    // A result has one contiguous piece of this size for each index of the dimensions before the call
-    // dimension.
+    // In the stacked array, a result is split into contiguous pieces of this size. There is one piece for
+    // each index of the dimensions that precede the call dimension.
     const pieceBytes = sizeOf(shape.slice(stackAt + 1)) * this.#elementBytes;
     const rows = sizeOf(shape.slice(0, stackAt));
     const strideBytes = (shape[stackAt] as number) * pieceBytes;

@@ -1,5 +1,5 @@
-// Types that describe a run's input files to the plan: which files calls name, and their past and present
-// versions.
+// Types that describe a run's input files to plan.ts, which decides what to recompute. They cover the files
+// that calls name (mention in their arguments), and the past and present versions of those files.
 import type { FileTable, FileVersion } from "./file-versions.js";
 import type { Observations } from "./observations.js";
 
@@ -27,7 +27,7 @@ export interface FileFacts {
   readonly observations: Observations;
   /** The current version of each file. Undefined for a deleted file. */
   readonly present: ReadonlyMap<string, FileVersion | undefined>;
-  /** When a call of the run may last have been running. */
+  /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
   /** Whether the user has excluded an observed file, or one in a folder. */
   readonly isIgnored: (path: string) => boolean;

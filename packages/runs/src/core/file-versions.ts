@@ -1,5 +1,5 @@
-// Tracks the versions of the files that a run depends on: the version that each revision was accepted with,
-// and the hashes of other versions that were seen.
+// Tracks the versions of the files that a run depends on. A run gets a new revision when it is updated. The
+// table holds each file's version at the start of each revision, and the hashes of other versions seen.
 
 /** Metadata that distinguishes versions of a file without reading it. */
 export interface FileStamp {

@@ -1,5 +1,7 @@
-// Compares the file versions that a result was computed from with the current files. The file table has the
-// versions at the time of the result's plan, and the worker's observations correct and extend them.
+// Compares the file versions that a result was computed from (its fingerprint) with the current files. The
+// file table has the versions at the start of the result's revision (an update of the run). The worker's
+// observations of the call correct and extend them. A "lasting" file is one that a Python process may have
+// cached, so that all its later calls depend on it.
 import { getOrInsert } from "@acme/runtime/values";
 import type { FileFacts, FileGroup, Fingerprint } from "./file-facts.js";
 import {
@@ -78,7 +80,7 @@ export class Fingerprints {
         if (read !== undefined && !this.#differs(change.path, read)) continue;
         if (change.isStrict) return change;
         first ??= change;
-        // Changes in a folder are never strict, and there may be thousands, so the first one is enough.
+        // One changed file is enough for a folder. There may be thousands, and none can block a resume.
         if (group.kind === "folder") break;
       }
     }
@@ -197,7 +199,7 @@ export class Fingerprints {
     if (this.#ofModules.has(revision)) return this.#ofModules.get(revision);
     const { observations, present } = this.#facts;
     const since = [...observations.modules].filter(([one]) => one >= revision);
-    // Earlier revisions come last, and so replace later ones.
+    // Sort newest first, so that the earliest revision's entry for a module is the one left in the map.
     const modules = new Map(since.sort(([a], [b]) => b - a).flatMap(([, ofOne]) => [...ofOne]));
     const changed = [...modules].find(([path, hashes]) => {
       const now = present.get(path);

@@ -67,7 +67,7 @@ export function matchCalls(
   const present = before.keys.map((key, at) => ({ id: taskIdAt(before, at), key, revision }));
   const moved = movedKeys.map((key, at) => ({ id: taskIdAt(before, at), key }));
   const earlier = [...present, ...before.removed];
-  // Stacks, with the first occurrence on top.
+  // For each key, a stack of its call numbers, with the first occurrence on top.
   const waiting = new Map<string, number[]>();
   for (const { id, key } of [...present, ...moved, ...before.removed].reverse()) {
     addTo(waiting, key, id);

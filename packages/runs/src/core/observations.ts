@@ -1,5 +1,5 @@
-// Aggregates the workers' observations: which files each result was computed from, which files the run
-// itself writes, and which calls have been restarted.
+// Aggregates what workers have observed: which files each result was computed from, which files the run
+// itself writes, and which calls have been restarted. A run gets a new revision when it is updated.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   anyCall,
@@ -14,7 +14,7 @@ export interface ObservedCall {
   readonly revision: number;
   readonly named: FileRead[];
   readonly reads: FileRead[];
-  /** The lasting files of the call's process, and how many of them had been loaded when the call ended. */
+  /** The files that the call's process may have cached, and how many of them were loaded when the call ended. */
   readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
   /** The files that the call wrote or may have written. */
   readonly outputs: string[];
@@ -118,7 +118,10 @@ export class Observations {
     for (const reads of this.#lasting.values()) yield* reads;
   }
 
-  /** Yields the versions of named files that calls started from, where these may differ from the plan's. */
+  /**
+   * Yields the versions that files in a call's arguments had when the call started. These are recorded only
+   * if they may differ from the versions seen during planning.
+   */
   *namedReads(): Generator<FileRead> {
     for (const { named } of this.calls.values()) yield* named;
   }

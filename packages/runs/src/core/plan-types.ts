@@ -1,4 +1,5 @@
-// The input and output types of `plan`.
+// The input and output types of `plan`, which decides which results to keep and which calls to compute. A
+// plan is accepted when it is stored with the run. Revisions number the accepted plans.
 import type { FileFacts, FileGroup } from "./file-facts.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 

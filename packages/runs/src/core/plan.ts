@@ -38,7 +38,10 @@ interface Staleness {
   readonly reason: string;
   /** The kind of cause. A `forced` cause remains even if edits are undone. */
   readonly of: "forced" | "file" | "code";
-  /** The effect if the result is kept anyway. A changed function is `silent` here, because the caller refuses it. */
+  /**
+   * The effect if the result is kept anyway. A changed function is `silent`, because the caller of `plan`
+   * rejects that change itself.
+   */
   readonly unheeded: "blocks" | "warns" | "silent";
 }
 
@@ -235,8 +238,8 @@ class Planner {
         const now = files.present.get(path);
         if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
         if (path !== listing && !this.#files.counts(path, group)) continue;
-        // Do not start tracking a named file that is new since its calls were planned: they probably wrote
-        // it.
+        // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
+        // probably wrote it.
         const isFirst =
           latest === undefined &&
           (hasNoFileTable || group.listing !== undefined || group.kind === "needed");

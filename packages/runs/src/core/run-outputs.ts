@@ -1,5 +1,6 @@
-// Distinguishes files that a run writes from files that a person edited during the run. Python reports its
-// writes. For other calls, we know only which of their named files changed while they ran.
+// Distinguishes files that a run writes from files that a person edited during the run. Python functions
+// report their writes. For JavaScript functions and programs, we know only which of the files in a call's
+// arguments changed while the call ran.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import type { FileGroup, Fingerprint } from "./file-facts.js";
 import type { Observations, ObservedCall } from "./observations.js";
@@ -53,7 +54,7 @@ export class RunOutputs {
     }
   }
 
-  /** Whether the run itself writes a file that calls name. */
+  /** Whether a file that appears in the calls' arguments is written by the run itself. */
   has(path: string): boolean {
     const { wrote, appeared } = this.#observations;
     return wrote.has(path) || appeared.has(path) || this.#isChangedByCalls(path);
@@ -74,9 +75,12 @@ export class RunOutputs {
   }
 
   /**
-   * Guesses whether calls changed a file. A person's edit is seen only by the few calls running at that
-   * moment, whereas an output changes during nearly all calls that name it. If each call has its own file,
-   * the file is an output if the same argument's file changed for most calls.
+   * Guesses whether a file was changed by calls rather than by a person. A person's edit is seen only by
+   * the few calls running at that moment, whereas an output changes during nearly all calls that receive
+   * its path.
+   *
+   * That test cannot work if each call gets a different path. In that case, an argument counts as an output
+   * if most calls saw a change at the path they received in it.
    */
   #isChangedByCalls(path: string): boolean {
     const changes = this.#observations.changed.get(path);

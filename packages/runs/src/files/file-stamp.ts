@@ -27,7 +27,7 @@ export function stampOf(path: string): FileStamp | undefined {
   return found?.isFile() ? stampFrom(path, found) : undefined;
 }
 
-/** Tools keep their own state under such names. */
+/** Whether a name is one under which tools keep their own state, such as `.git`. */
 const isToolsOwn = (name: string): boolean =>
   name.startsWith(".") || name === "__pycache__" || name === "node_modules";
 

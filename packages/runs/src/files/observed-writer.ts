@@ -7,7 +7,7 @@ import { writeError } from "@acme/hdf5";
 import { systemCodeOf, unlessGone } from "@acme/runtime/files";
 import type { ObservedLine } from "../core/observed-lines.js";
 
-/** Sorts after the files that the owner of a run has merged. */
+/** This thread's file name. The prefix sorts it after the files with merged, earlier observations. */
 const ownName = `2-${randomUUID()}.ndjson`;
 
 /**

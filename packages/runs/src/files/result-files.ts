@@ -309,7 +309,10 @@ export class ResultFiles {
   }
 }
 
-/** Larger arrays do not use a pattern, because copying them into it costs more than it saves. */
+/**
+ * A pattern is a pre-encoded HDF5 file into which values are copied. Arrays above this size do not use one,
+ * because the copy would cost more than it saves.
+ */
 const patternArrayBytesMax = 16_384;
 
 interface Pattern {

@@ -269,7 +269,7 @@ export function passesOnUnread(
     if ("strides" in layoutFields || "stride" in layoutFields) return false;
     const array = orElse(() => asArray(output), undefined);
     if ((array?.data as TypedArray | undefined)?.byteLength !== data.byteLength) return false;
-    // Booleans are checked for other values than 0 and 1.
+    // Boolean arrays are read, to check that they contain only 0 and 1.
     if (array?.dtype === "bool") return false;
     return k > 0 || dtype === null || parseDtype(dtype) === array?.dtype;
   });
@@ -312,7 +312,8 @@ function outputsOf(value: unknown, layout: ResultLayout | null): readonly unknow
   if (isTuple(value)) return value;
   if (!Array.isArray(value)) return layout === null && isPlain(value) ? [[value]] : [value];
   if (layout === null) return value.every(isPlain) ? [value] : value;
-  // A list is a list of outputs, as in ACME, unless only the list as a whole can fill the slot.
+  // As in ACME, each entry of a list is a separate output. The exception is a list that fits the expected
+  // result shape as a whole while its first entry does not.
   const rank = layout.slot.length;
   const whole = shapeOf(value);
   const first = shapeOf(value[0]);

@@ -238,7 +238,8 @@ function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSou
     Buffer.from(into.buffer, into.byteOffset, into.length).fill(fill);
   if (source === undefined) return (_, into) => pad(into);
   if (!needsPadding(source, plan)) return source.read;
-  // The unpadded and padded size of one line, which spans the variable dimension and all later ones.
+  // The unpadded and padded size of one line. A line is a contiguous block made of the variable dimension
+  // and all later dimensions.
   const [used = 0, room = 0] = [source.shape, slot].map(
     (shape) => sizeOf(shape.slice(growsAt)) * fill.length,
   );

@@ -1,4 +1,5 @@
-// Locates the bytes of a result's files, so that readers can treat separate files and pack records alike.
+// Locates the bytes of a result's files. Readers can then treat a result in its own file and a result in a
+// pack (a file with many results) alike.
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { type FileSummary, inspectFile } from "@acme/hdf5";

@@ -272,7 +272,7 @@ export function inputAttributes(columns: readonly ArgumentColumn[], index: numbe
   );
 }
 
-/** Returns the values of `inputAttributes`, for filling a pattern that was built from another call. */
+/** Returns only the values of `inputAttributes`, to fill into an HDF5 group that was encoded for another call. */
 export const inputValues = (columns: readonly ArgumentColumn[], index: number): FilledValue[] =>
   columns.map(({ array }) => {
     if (array.shape.length === 0) return undefined;

@@ -1,5 +1,5 @@
-// Writes the labels of a Python map's arguments in Python's syntax, for messages and reports.
-// A label does not record whether a list was a tuple, and an object is only a text that describes it.
+// Formats the labels (readable stand-ins) of a Python map's arguments in Python syntax, for messages and
+// reports. Labels do not distinguish tuples from lists, and represent other objects by a description.
 import { inspect } from "node:util";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 

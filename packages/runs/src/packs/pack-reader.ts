@@ -1,4 +1,5 @@
-// Finds and reads the records of a pack, which may end with a partial record or be damaged anywhere.
+// Finds and reads the records of a pack, a file to which many results or logs are appended. A pack may end
+// with a partial record or be damaged anywhere.
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Appends records to a pack that this writer has created. Existing bytes are never overwritten, and after
-// any failure the writer starts a new pack.
+// Appends records to a pack, a file that holds many results or logs and has a single writer. Existing bytes
+// are never overwritten, and after any failure the writer starts a new pack.
 
 import { randomBytes } from "node:crypto";
 import { closeSync, fdatasyncSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";

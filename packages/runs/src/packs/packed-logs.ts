@@ -1,5 +1,6 @@
-// Writes and reads the logs of a packed run. Each chunk of a call's output is one record. Logs have
-// separate packs, so that verbose calls do not slow down the search for results.
+// Writes and reads the logs of a packed run, in which many calls share a file (a pack). Each chunk of a
+// call's output is one record. Logs and results use separate packs, so that verbose calls do not slow down
+// the search for results.
 import { crc32 } from "node:zlib";
 import { addTo } from "@acme/runtime/values";
 import type { StorePlace } from "../files/result-files.js";
@@ -82,7 +83,8 @@ export class PackedLogs {
         Array.from(dataOf(this.#folder, record), (one) => Buffer.from(one)),
       );
       if (crc32(data) !== record.crc32) return Buffer.from("[this part of the log is damaged]\n");
-      // Writers cannot see earlier output, so detect restarts here: each attempt writes to only one pack.
+      // Detect restarts while reading, since writers cannot see earlier output. Each attempt writes to one
+      // pack, so a change of pack without a retry heading means that the call was restarted.
       const isRestart = at > 0 && records[at - 1]?.pack !== record.pack && !isAttemptHeading(data);
       return isRestart ? [Buffer.from(restartHeading), data] : data;
     });

@@ -1,5 +1,5 @@
-// Stores results as pack records on the worker. They are encoded exactly like result files, and buffered in
-// memory until they are published.
+// Stores results on the worker as records of a pack, a file that holds many results. They are encoded
+// exactly like result files, and buffered in memory until they are published.
 import { basename } from "node:path";
 import { crc32 } from "node:zlib";
 import type { PublishedFile } from "@acme/hdf5";

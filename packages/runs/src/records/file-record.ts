@@ -18,7 +18,7 @@ import type { StoredRun } from "./run-file.js";
 
 /** The file information that workers need. It is stored so that a later coordinator can pass it on too. */
 export interface WatchedFiles {
-  /** When the plan checked the files. It has recorded the versions of all files that have not changed since. */
+  /** When the files were checked before the calls started. A file unchanged since then has a recorded version. */
   readonly lookedMs: number;
   /** Files that all calls name, and that each call checks. Empty if there are too many. */
   readonly shared: readonly string[];

@@ -76,7 +76,7 @@ export function rulesAsBegun(rules: StorageRules, { resultDtype }: RunFile): Sto
   return isOlder ? { ...rules, dtype: "float64" } : rules;
 }
 
-/** Earlier versions left objects out of a container that holds all other results. */
+/** Whether a container lacks the fields of object results, which earlier releases did not store in it. */
 export const lacksFields = (hasFields: boolean, payloadNames: readonly string[]): boolean =>
   !hasFields && payloadNames.some((name) => /\.(?:msgpack|pickle)$/.test(name));
 

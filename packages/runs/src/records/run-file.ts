@@ -26,7 +26,7 @@ export interface RunFile {
   readonly tidied?: true;
   /** The run's seed, from which the calls' seeds are derived. Defaults to 0. */
   readonly seed?: number;
-  /** Counts the accepted plans that differed from the one before; default 0. */
+  /** The run's revision, which increases whenever a changed plan is accepted, as in an update. Defaults to 0. */
   readonly revision?: number;
   /** Where the run was last started. Paths in its function and inputs refer to that location. */
   readonly place?: RunPlace | undefined;

@@ -91,8 +91,8 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
-    // Always in the main records folder, because Python writes these before it is known whether the run is
-    // a guest.
+    // Always in the main records folder, because Python writes the pickles before it is known whether this
+    // function's records go in a subfolder.
     objects: join(main, `.objects-${name}`),
     written:
       revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),

@@ -62,7 +62,10 @@ export class JournalIndex {
   sessions = 0;
   /** True if the last session has no `ended` line. */
   isOpen = false;
-  /** When the last call ended. `lastEndMs` is when the last session ended, other than by detaching. */
+  /**
+   * `lastCallMs` is when the last call ended. `lastEndMs` is when the last session ended, not counting
+   * sessions that only submitted a detached run.
+   */
   lastCallMs = 0;
   lastEndMs = 0;
   /** The latest failure or kill of each unfinished call, with its session. Filled only if entries are kept. */

@@ -1,4 +1,5 @@
-// Indexes the records in a run's packs by call number, as `ResultListing` does for result files.
+// Indexes the records in a run's packs (files that hold many results) by call number, as `ResultListing`
+// does for result files.
 
 import { join } from "node:path";
 import { statNow } from "@acme/runtime/files";

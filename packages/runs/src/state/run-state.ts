@@ -1,6 +1,10 @@
 // A read-only snapshot of a run folder, used by resume, update, results, table, verify, tidy and detached
-// runs. It finds each call's newest complete result, wherever that is stored, and reports whether it is
-// valid under the accepted plan.
+// runs. It finds each call's newest complete result, and reports whether that is valid under the run's
+// current plan. A result can be in one of four places:
+// - the payload folder, which has one file per call;
+// - a staging folder, where workers write after an update has given the run a new revision;
+// - a pack, a file to which many results are appended;
+// - the container, the HDF5 file that combines all results.
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -301,8 +305,9 @@ export class RunState {
   }
 
   /**
-   * Infers the revision of a result without a journal entry. Workers write directly to the payload folder
-   * only in revision 0, so that is assumed unless the current container shows the pending call as done.
+   * Infers the revision of a result that has no journal entry. It is normally 0, because only in revision 0
+   * do workers write directly to the payload folder. But if the call is pending and the current container
+   * shows it as done, the result is from the current revision.
    */
   async #revisionOfUnknown({ id, at }: Call): Promise<number> {
     const isPending = at !== undefined && this.#accepted.pending.has(id);
@@ -351,7 +356,7 @@ export class RunState {
     const { id, at, done, isVoid } = call;
     // The container has only an object's fields, so it cannot replace the object's file.
     if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
-    // In a pack, the objects among several outputs share their record with the arrays.
+    // The container cannot replace a pack record that holds objects as well as arrays.
     if (this.#isPacked && done?.apart !== undefined) return undefined;
     const held = await this.held();
     if (!held?.holds(at)) return undefined;

@@ -28,8 +28,8 @@ export interface TypedMap<Args, Result> {
 }
 
 /**
- * The columns of a map's table, by the status of the row. The compiler does not know the names of parameters, so an
- * argument that is not an object is a column of type `unknown`, as is any other name.
+ * The columns of a map's table, depending on the row's status. The compiler cannot see parameter names, so
+ * the column of a non-object argument has the type `unknown`, as does any unrecognized column.
  */
 export type MapFields<Args, Result> = RowFields<InputColumns<Args>, ResultColumns<Awaited<Result>>>;
 

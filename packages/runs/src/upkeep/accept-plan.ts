@@ -1,5 +1,6 @@
-// Stores a plan as the accepted plan of its run, without touching any result. Replacing `run.json` is the
-// atomic commit, so after a crash the folder holds either the old plan or the new one.
+// Stores a run's new plan (which results to keep and which calls to compute), without touching any result.
+// Replacing `run.json` is the atomic commit, so after a crash the folder holds either the old plan or the
+// new one.
 
 import { isDeepStrictEqual } from "node:util";
 import { cleanUp } from "@acme/runtime/files";

@@ -1,5 +1,5 @@
-// Frees disk space by deleting result files, or by compacting a run's packs into one. The caller must have
-// checked that the container holds all results.
+// Frees disk space by deleting result files, or by merging a run's packs (files with many results) into
+// one. The caller must have checked that the container, the run's combined HDF5 file, holds all results.
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";

@@ -1,5 +1,6 @@
-// Maintains a run's container: refreshes it when it is stale, copies the results into it (consolidate), and
-// deletes the copied files (tidy). None of this accepts a plan, so an older folder keeps its schema.
+// Maintains a run's container, the HDF5 file that combines its results. Refreshes it when it is stale,
+// copies the results into it (consolidate), and deletes the copied files (tidy). None of this upgrades the
+// schema of an older folder.
 
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
@@ -47,7 +48,10 @@ async function asOwner<T>(
   }
 }
 
-/** Returns the content for a new container, after restoring the files of results that only the current one holds. */
+/**
+ * Returns the content for a new container. First restores to files any results that exist only in the old
+ * container.
+ */
 export async function securedContent(
   state: RunState,
   calls: readonly CallState[],

@@ -99,9 +99,9 @@ export async function removeStaging({ staging }: RunState): Promise<void> {
 }
 
 /**
- * Returns the numbers of the calls whose results survive only in the container and cannot be restored from
- * it. That happens for objects, of which it has only the fields, and if it is from an earlier plan with
- * other positions.
+ * Returns the numbers of the calls whose results exist only in the container and cannot be restored from
+ * it. There are two cases: the result is an object, of which the container has only the fields; or the
+ * container is from an earlier plan, in which calls had different positions.
  */
 export async function onlyInContainer(state: RunState, calls: readonly CallState[]) {
   const { run, paths } = state.storedRun;
@@ -112,7 +112,8 @@ export async function onlyInContainer(state: RunState, calls: readonly CallState
   const hasFields = fieldsIn(summary) !== undefined;
   const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
   const pending = new Set(state.storedRun.calls.pending);
-  // A call that had no result when the plan was accepted has none in the container of an earlier plan.
+  // An earlier plan's container cannot hold the result of a call that was still pending when the current
+  // plan was accepted.
   const isInside = ({ id, at, entry }: CallState) =>
     entry?.shapes
       ? hasArrays && !pending.has(id)

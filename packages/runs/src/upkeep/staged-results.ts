@@ -1,6 +1,6 @@
-// Moves staged results to their final names. After revision 0, workers write into a hidden staging folder
-// for their revision. An outdated result thus stays until its replacement exists, and after a crash a
-// file's location shows its revision.
+// Moves staged results to their final names. Updating a run gives it a new revision, and workers then write
+// into a hidden staging folder for that revision. An outdated result thus stays until its replacement
+// exists, and after a crash a file's location shows its revision.
 
 import { renameSync } from "node:fs";
 import { join } from "node:path";

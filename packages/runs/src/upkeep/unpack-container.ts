@@ -1,5 +1,6 @@
-// Restores results from the container into separate files or a pack, before the container is replaced. It
-// supports only containers written by `container.ts`.
+// Restores results from the container (a run's combined HDF5 file) before it is replaced. They go into
+// separate files or into a pack, a file with many results. Only containers written by `container.ts` are
+// supported.
 import { join } from "node:path";
 import {
   copyDataset,
