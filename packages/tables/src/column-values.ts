@@ -204,7 +204,10 @@ function tellOfText(column: ColumnPlace, reader: TableReader): void {
   tell(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
 }
 
-/** Explains how to mix words and numbers, as `max_features` needs, given that a column has only one type. */
+/**
+ * Advises how to mix words and numbers in one input, such as scikit-learn's `max_features`. A table column
+ * cannot do that, because it has only one type.
+ */
 function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
   if (advice !== "shell") return "";
   const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";

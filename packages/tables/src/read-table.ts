@@ -78,7 +78,7 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
   if (header === undefined) throw new TableError(path, undefined, "the file is empty");
   const reader = { ...format, path, rows, texts, onWarning, advice, isPython };
   const columns = [...rowNames(header, reader), ...columnsOf(path, header, rows)];
-  // On the command line a type may be meant for another input.
+  // Allow unknown column names on the command line, where `--type` may refer to another input.
   const unknown = [...stated.keys()].find((name) => !columns.some((one) => one.name === name));
   if (unknown !== undefined && advice !== "shell") {
     const names = columns.map(({ name }) => name).join(", ");

@@ -82,7 +82,8 @@ function readResultsTable(path: string, text: string, separator: string): TableF
   });
   const lines = records.filter(hasValues);
   const storedTypes = (lines[0]?.cells ?? []).map((_, at): ValueType | undefined => {
-    // Quotes mean nothing if another program has saved it again with all cells quoted.
+    // Quotes mark a column as text only if other text is unquoted. Another program may have resaved the
+    // table with every cell quoted.
     if (hasBareText && quotedColumns.has(at)) return "text";
     const given = lines.slice(1).flatMap(({ cells }) => cells[at] || []);
     const areBooleans = given.length > 0 && given.every((cell) => /^(?:true|false)$/i.test(cell));

@@ -22,7 +22,7 @@ export interface Sheet {
   /** The top left and the bottom right cell of each merged range. */
   readonly merges: readonly (readonly [CellPlace, CellPlace])[];
   readonly hiddenRows: ReadonlySet<number>;
-  /** Set if no sheet was named and a later one is larger, so that this one may be a cover page. */
+  /** A warning that this sheet may be a cover page. Set if no sheet was named and a later sheet is larger. */
   readonly doubt?: string;
 }
 
@@ -263,8 +263,8 @@ function readCells(book: Workbook, part: string): Sheet {
 }
 
 /**
- * Marks formulas as uncomputed if all their results are 0, which is what XlsxWriter, pandas' preferred
- * writer, stores.
+ * Marks formulas as uncomputed if all their results are 0. XlsxWriter, which pandas prefers, does not
+ * compute formulas and stores 0 instead.
  *
  * @param formulas - indexes into `cells`
  */
