@@ -153,7 +153,9 @@ class Archive:
 
 
 class _Layer(pickler.Pickler):
-    """The pickle of a value. It refers to the objects that the layers above it contain."""
+    """The pickle of a value. Objects already pickled in the layers ``above`` are referred to
+    instead of being stored again.
+    """
 
     def __init__(self, archive: Archive, value: Any, above: Sequence[_Layer] = ()) -> None:
         self._archive = archive

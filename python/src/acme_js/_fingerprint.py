@@ -180,7 +180,8 @@ class _Walk:
         self._pending = pending
         self._outer = list(outer)
         self._known: dict[int, tuple[Any, str]] = {}
-        #: Numbers look-alike objects by id, such as same-named variables of two closures.
+        #: Gives a number to each of several objects that look alike, such as same-named variables
+        #: of two closures. The inner keys are object ids.
         self._twins: dict[str, dict[int, int]] = {}
         self.marks: dict[int, str] = {}
         self.details: dict[str, dict[str, str]] = {}
@@ -304,7 +305,8 @@ class _Walk:
             found.imported[id(value)] = value
             return [module, name, found.users_modules.pinned.get(module, "")]
         found.definitions[id(value)] = value
-        # Number equal definitions apart: rerunning a cell creates an equal but distinct class.
+        # Give equal definitions different numbers, since rerunning a cell creates an equal but
+        # distinct class.
         likeness = f"definition {name}"
         if isinstance(value, types.FunctionType):
             likeness += found.of_code(value.__code__, is_users=not definitions.library_of(value))

@@ -181,7 +181,8 @@ def _constants(body: list[ast.stmt], prefix: str) -> Iterator[tuple[str, Any]]:
     for name, value in _assignments(body):
         is_plain = all(isinstance(node, _PLAIN_NODES) for node in ast.walk(value))
         if is_plain and not name.startswith("__"):
-            # Most expressions use names that are not in this scope.
+            # Most expressions use names that are missing from this scope, so they raise and are
+            # skipped.
             with contextlib.suppress(Exception):
                 yield prefix + name, eval(ast.unparse(value), {"__builtins__": _CONSTRUCTORS})
     for line in body:

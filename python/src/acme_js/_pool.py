@@ -22,7 +22,11 @@ _connections: list[Connection] = []
 
 @contextlib.contextmanager
 def borrowed(starts_workers: bool = False) -> Iterator[Connection]:
-    """Lends a connection to this thread. For a new map, its environment must be up to date."""
+    """Lends a connection to this thread.
+
+    With ``starts_workers``, servers that inherited an outdated environment from this process are
+    replaced, so that the workers get the current one.
+    """
     connection = _take_idle()
     while connection and starts_workers and connection.surroundings != surroundings():
         connection.close()

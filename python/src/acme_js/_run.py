@@ -123,7 +123,9 @@ class Run:
         return self
 
     def _work(self, request: dict[str, Any], display: Display) -> Any:
-        """Uses a fresh server, since a wait cannot be cancelled and modules cannot be unloaded."""
+        """Sends a request to a fresh server process, since a pooled server could neither cancel a
+        wait nor unload the run's modules.
+        """
         with contextlib.closing(Connection()) as connection:
             return connection.ask({**request, **self._which}, display)
 
