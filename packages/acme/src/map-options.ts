@@ -77,6 +77,15 @@ export interface MapActions {
   cancel(folder: string, flags: { name?: string }): Promise<void>;
 }
 
+const mapSummary = "run a function or program once per input, locally or on a cluster";
+
+const firstExamples = `
+
+Examples:
+  acme map analysis.py#fit --input subjects.csv -o fits
+  acme map --command "Rscript fit.R {0}" --files 'data/*.nii' --mem-per-call 8GB
+  acme map ./model.mjs#train --grid --input rate=0.1,0.01 --input seed=0:10`;
+
 const mapHelp = `
 Input syntax (inputs are passed in the order of the function's parameters):
   --input 0:21            a range: 0 up to but excluding 21; with a step: 0:21:3, 0:1:0.25
@@ -91,7 +100,7 @@ Input syntax (inputs are passed in the order of the function's parameters):
   --input subject=@s.txt  a named input: a field of an object passed as the last argument
   --type subject=text     the type of a column or an input (by name, or by position from 0)
 
-Examples:
+More examples:
   acme map ./analysis.ts#computeConnectome --input 0:21 --workers 4 --result-shape 28,28,_
   acme map --command "recon-all -s {subject} -all" --reads none --input subject=@subjects.txt \\
     --log logs/{subject}.log --partition 16GBL --mem-per-call 16GB --walltime 20:00:00
@@ -140,7 +149,8 @@ function addMap(acme: Command, actions: MapActions): void {
   const types = valueTypes.join(", ");
   const map = acme
     .command("map")
-    .description("run a function or program once per input, locally or on a cluster")
+    .summary(mapSummary)
+    .description(mapSummary + firstExamples)
     .argument(
       "[function]",
       "function to run, as a.ts#compute, a.py#compute, package.module:compute or a.ts (default export)",

@@ -51,12 +51,12 @@ export function program(actions: Actions, version: string): Command {
     .action((name: string) => actions.env(name));
   acme
     .command("list")
-    .description("list your clusters")
+    .description("list your clusters (schedulers); for your maps, see runs")
     .option("--json", "print JSON to stdout")
     .action((options) => actions.list(options));
   acme
     .command("status")
-    .description("show a cluster's workers, tasks and dashboard link")
+    .description("show one cluster's workers, tasks and dashboard link, once")
     .argument("[name]", watchedCluster)
     .option("--json", "print JSON to stdout")
     .action((name: string | undefined, options) => actions.status(name, options));
@@ -81,13 +81,30 @@ export function program(actions: Actions, version: string): Command {
     .action((options) => actions.serve(options));
   addJobs(acme, actions);
   addSparkCommands(acme, actions);
+  groupCommands(acme);
   return acme;
+}
+
+const commandGroups = {
+  "Compute:": ["map", "sbatch", "resume", "cancel"],
+  "See results and find errors:": ["results", "log", "debug", "runs"],
+  "Watch and share running clusters:": ["env", "list", "status", "top", "connect", "jobs"],
+};
+
+function groupCommands(acme: Command): void {
+  const other = "Other:";
+  for (const command of acme.commands) {
+    const [title = other] =
+      Object.entries(commandGroups).find(([, names]) => names.includes(command.name())) ?? [];
+    command.helpGroup(title);
+  }
+  acme.commandsGroup(other).helpCommand(true);
 }
 
 function addJobs(acme: Command, actions: Actions): void {
   const jobs = acme
     .command("jobs")
-    .description("list the batch jobs of your clusters")
+    .description("list acme's jobs in the queue of the batch system")
     .option("--json", "print JSON to stdout")
     .action((options) => actions.jobs(options));
   jobs
