@@ -94,3 +94,31 @@ it("a detached run writes a report, which sorts, filters and plots", async (cont
   expect(await textOf(page, "dialog h1")).toBe("Call 0: done");
   expect(browser.complaints).toEqual([]);
 });
+
+it("averages over seeds, and draws spectra against their frequencies", async (context) => {
+  await using browser = await TestBrowser.start(context);
+  const cwd = mkdtempSync(join(tmpdir(), "acme-report-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const source = `const losses = { open: [1, 8, 9], closed: [3, 5, NaN] };
+    export const fit = ({ eyes, seed }) => ({ loss: losses[eyes][seed], power: [seed, 5, 9], freqs: [8, 10, 12] });`;
+  writeFileSync(join(cwd, "fit.mjs"), source);
+  const acme = new AcmeCommand(cwd, {});
+  await acme.run(
+    ..."map ./fit.mjs#fit --grid -i eyes=open,closed -i seed=0:3 -o out --local -w 1".split(" "),
+  );
+  const { stdout } = await acme.run("results", "out", "--report");
+  const page = await browser.open(pathToFileURL(stdout).href);
+  expect(await textOf(page, ".extremes")).toContain(
+    "Lowest mean loss: 4 ± 13 with eyes = closed (only 2 of 3 calls)",
+  );
+  const labels = (panel: string) =>
+    page.locator(`${panel} [aria-label="x-axis tick label"] text`).allTextContents();
+  await expect.poll(() => labels(".plots")).toEqual(["open", "closed"]);
+  await expect.poll(async () => (await labels(".arrays")).map(Number).at(-1)).toBe(12);
+  expect(await page.locator(".arrays h3").allInnerTexts()).toEqual([
+    expect.stringMatching(/power .*against freqs/i),
+  ]);
+  await page.getByRole("button", { name: "Show single calls" }).click();
+  expect(await textOf(page, ".extremes")).toContain("Lowest loss: 1 in call 0");
+  expect(browser.complaints).toEqual([]);
+});

@@ -7,8 +7,10 @@ export {
   type CallOutput,
   type Cell,
   type FailureGroup,
+  type Mean,
   type PageColumn,
   pageJson,
+  type Repetitions,
   type Requested,
   type ResultsPage,
 } from "./results-page.js";

@@ -15,8 +15,11 @@ export interface ResultsPage {
   readonly warnings: readonly string[];
   readonly advice: readonly string[];
   readonly notes: readonly string[];
-  /** The columns of the results table. */
+  /** The columns of the results table. The first has the calls' numbers. */
   readonly columns: readonly PageColumn[];
+  /** Each row's position among the inputs and results. Undefined if all positions equal the calls' numbers. */
+  readonly positions?: readonly number[] | undefined;
+  readonly repetitions?: Repetitions | undefined;
   /** Output by call number. Calls whose output was omitted have no entry. */
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
@@ -32,6 +35,26 @@ export interface PageColumn {
   /** `fixed` columns are in every table, for example `call`, `status` and `seconds`. */
   readonly role: "input" | "result" | "fixed";
   readonly values: readonly Cell[];
+}
+
+/**
+ * A summary of all calls, for a run that seems to repeat each setting. A setting is one combination of the inputs
+ * that do not count the repetitions. Every list has one entry per setting.
+ */
+export interface Repetitions {
+  /** The inputs that count the repetitions, such as `seed`. Empty if all calls have the same inputs. */
+  readonly over: readonly string[];
+  readonly inputs: readonly PageColumn[];
+  readonly calls: readonly number[];
+  readonly results: readonly { readonly name: string; readonly means: readonly Mean[] }[];
+}
+
+/** The mean of the finite values of one result. It is null if there are none. */
+export interface Mean {
+  readonly mean: number | null;
+  /** Half the width of the 95 % confidence interval. Null for fewer than two values. */
+  readonly margin: number | null;
+  readonly count: number;
 }
 
 export interface CallOutput {
@@ -57,6 +80,8 @@ export interface ArrayPreview {
   readonly width?: number;
   /** For a curve, the original index of each value. */
   readonly indexes?: readonly number[];
+  /** The values at `indexes` of another array, which is monotonic and the same in all previewed calls. */
+  readonly axis?: { readonly name: string; readonly values: readonly number[] } | undefined;
   /** Non-finite values are null. */
   readonly values: readonly (number | null)[];
 }

@@ -1,20 +1,19 @@
 // Previews the arrays that calls returned, as curves in one chart or images on one colour scale. The report
 // contains the arrays already downsampled.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
-import { shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { Chart } from "./chart.js";
-import { filteredText } from "./plots.js";
+import { colourRange } from "./colour-scale.js";
+import { Choice, filteredText } from "./plots.js";
 import { colourLevels, colourOf, numberAxis } from "./result-charts.js";
-import type { Open, Run } from "./run.js";
+import type { Column, Open, Run } from "./run.js";
 
 /** The number of images shown before the user clicks "Show all". */
 const imagesShown = 16;
-const legendChars = 50;
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
 const markedPoints = 30;
 
@@ -60,12 +59,13 @@ const groupsOf = (previews: readonly ArrayPreview[]) => [
 
 function Group(props: Props) {
   const { previews } = props;
-  const [{ name, shape, width }] = previews as [ArrayPreview];
+  const [{ name, shape, width, axis }] = previews as [ArrayPreview];
   const isAlike = previews.every((one) => String(one.shape) === String(shape));
   const facts = [
     isAlike ? `${shape.join(" × ")} values` : "of different shapes",
     shape.filter((size) => size > 1).length > 2 && "its first slice",
     previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
+    axis && `against ${axis.name}, which looks like its axis`,
     props.open && count(previews.length, "call"),
   ];
   return (
@@ -78,32 +78,31 @@ function Group(props: Props) {
   );
 }
 
-/**
- * Colours the curves. A few curves get a legend of their inputs. Many get a colour scale by input if only
- * one input varies, or else by call number.
- */
-function curveColours(run: Run, previews: readonly ArrayPreview[]): ReturnType<typeof colourOf> {
-  const [only, other] = run.inputs;
-  if (previews.length > colourLevels) return colourOf(only && !other ? only : run.column("call"));
-  const at = (row: number) => shortenEnd(`${run.callAt(row)}: ${run.inputsText(row)}`, legendChars);
-  const domain = previews.map(({ call }) => at(run.rowOf(call) as number));
-  return { scale: { type: "categorical", legend: true, domain }, at };
+/** Returns the input by which curves are coloured at first: the one with the fewest values, such as a condition. */
+function usualColouring({ inputs, calls, page }: Run): Column {
+  const settings = inputs.filter(({ name }) => !page.repetitions?.over.includes(name));
+  return settings.toSorted((a, b) => a.levels.length - b.levels.length)[0] ?? inputs[0] ?? calls;
 }
 
 function Curves({ run, previews, open }: Props) {
+  const [by, setBy] = useState<Column | undefined>(() => usualColouring(run));
+  // Curves of different lengths may have different axes.
+  const axisName = previews[0]?.axis?.name;
+  const hasAxis = axisName !== undefined && previews.every(({ axis }) => axis?.name === axisName);
   const options = (width: number): Plot.PlotOptions => {
-    const colour = previews.length > 1 ? curveColours(run, previews) : null;
-    const points = previews.flatMap(({ call, indexes = [], values }) => {
+    const colour = by && previews.length > 1 ? colourOf(by) : null;
+    const points = previews.flatMap(({ call, indexes = [], values, axis }) => {
       const row = run.rowOf(call) as number;
-      return values.map((y, at) => ({ row, x: indexes[at], y: y ?? NaN, colour: colour?.at(row) }));
+      const xs = hasAxis && axis ? axis.values : indexes;
+      return values.map((y, at) => ({ row, x: xs[at], y: y ?? NaN, colour: colour?.at(row) }));
     });
-    const title = ({ row }: { row: number }) => `call ${run.callAt(row)}\n${run.inputsText(row)}`;
+    const title = ({ row }: { row: number }) => `${run.callName(row)}\n${run.inputsText(row)}`;
     const stroke = colour ? "colour" : "var(--done)";
     return {
       height: Math.min(300, 0.6 * width),
       marginLeft: 56,
       marginBottom: 36,
-      x: { label: "index", labelArrow: false },
+      x: { label: hasAxis ? axisName : "index", labelArrow: false },
       y: { label: null, grid: true, ...numberAxis(points.map(({ y }) => y)) },
       ...(colour && { color: colour.scale }),
       marks: [
@@ -118,10 +117,13 @@ function Curves({ run, previews, open }: Props) {
   };
   return (
     <div class="one-chart">
+      {open && run.inputs.length > 1 ? (
+        <Choice label="Colour by" of={run.inputs} chosen={by} onChange={setBy} />
+      ) : null}
       <Chart
         label={`${previews[0]?.name} of each call`}
         options={options}
-        of={[previews]}
+        of={[previews, by]}
         {...(open && { open })}
       />
     </div>
@@ -130,13 +132,14 @@ function Curves({ run, previews, open }: Props) {
 
 /** Values of both signs get a scale with zero in its middle. */
 function scaleOf(previews: readonly ArrayPreview[]): Plot.ScaleOptions {
-  const values = Float64Array.from(
+  const { type, domain, isClipped } = colourRange(
     previews.flatMap((one) => one.values.filter((v) => v !== null)),
-  ).sort();
-  const [least = 0, most = 0] = [values[0], values.at(-1)];
-  if (!(least < 0 && most > 0)) return { type: "linear", scheme: "viridis", domain: [least, most] };
+  );
+  const [least, most] = domain;
+  const scale = { type, clamp: true, ...(isClipped && { label: "outliers are off the scale" }) };
+  if (!(least < 0 && most > 0)) return { ...scale, scheme: "viridis", domain };
   const reach = Math.max(most, -least);
-  return { type: "linear", scheme: "burd", domain: [-reach, reach] };
+  return { ...scale, scheme: "burd", domain: [-reach, reach] };
 }
 
 function Images({ run, previews, open }: Props) {
@@ -163,7 +166,7 @@ function Images({ run, previews, open }: Props) {
               onClick={() => open(row)}
             >
               {picture}
-              <span>{run.inputs.length === 1 ? run.inputsText(row) : `call ${preview.call}`}</span>
+              <span>{run.inputsText(row) || run.callName(row)}</span>
             </button>
           );
         })}

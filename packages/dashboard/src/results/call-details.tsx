@@ -23,7 +23,8 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
         ✕<span class="unseen"> close</span>
       </button>
       <h1>
-        Call {call}: <span class={String(cell("status"))}>{cell("status")}</span>
+        {run.callName(row).replace(/^call/, "Call")}:{" "}
+        <span class={String(cell("status"))}>{cell("status")}</span>
       </h1>
       <Facts
         of={[

@@ -4,7 +4,7 @@ import type { Open, Run } from "./run.js";
 export const CallLink = ({ run, row, open }: { run: Run; row: number; open: Open }) => (
   <>
     <button type="button" class="link" onClick={() => open(row)}>
-      call {run.callAt(row)}
+      {run.callName(row)}
     </button>
     {run.inputs.length === 0 ? "" : ` (${run.inputsText(row)})`}
   </>

@@ -1,10 +1,12 @@
 // Plots a result against the inputs or against columns that the user selects, and lists its extremes. Only
 // rows that pass the table's filter are included.
+
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
+import { Means, tiesText } from "./means.js";
 import { type Axes, isGrid, plotsShown, plottable, pointsShown, usualAxes } from "./plot-choice.js";
 import { heatMap, pointsChart } from "./result-charts.js";
 import { type Column, cellText, extremesOf, type Open, type Run } from "./run.js";
@@ -20,6 +22,7 @@ export function Plots({ run, rows, open }: Props) {
   const [result, setResult] = useState(results[0]);
   const [x, setX] = useState<Column>();
   const [second, setSecond] = useState<Column>();
+  const [wantsCalls, setWantsCalls] = useState(false);
   const axes = useMemo(
     (): Axes[] => (x ? [second ? [x, second] : [x]] : usualAxes(run)),
     [run, x, second],
@@ -29,6 +32,10 @@ export function Plots({ run, rows, open }: Props) {
   const isWanted = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
   if (result === undefined || !isWanted) return null;
   const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
+  // The means cover all calls, so they cannot follow the filter.
+  const repetitions =
+    result.role === "result" && !x && rows === run.rows ? run.page.repetitions : undefined;
+  const means = wantsCalls ? undefined : repetitions;
   return (
     <Panel
       title={hasResults ? "Results" : "Time by input"}
@@ -42,7 +49,39 @@ export function Plots({ run, rows, open }: Props) {
           <Choice label="and" of={others} chosen={second} none="nothing" onChange={setSecond} />
         ) : null}
       </div>
-      <Extremes run={run} rows={rows} open={open} result={result} />
+      {repetitions && (
+        <p class="soft">
+          acme has guessed that calls{" "}
+          {repetitions.over.length === 0
+            ? "with the same inputs"
+            : `that differ only in ${repetitions.over.join(" and ")}`}{" "}
+          are repetitions.{" "}
+          <button type="button" class="link" onClick={() => setWantsCalls(!wantsCalls)}>
+            {means ? "Show single calls" : "Show means"}
+          </button>
+        </p>
+      )}
+      {means ? (
+        <Means of={means} name={result.name} />
+      ) : (
+        <Extremes run={run} rows={rows} open={open} result={result} />
+      )}
+      {means?.inputs.length ? null : (
+        <CallCharts run={run} rows={rows} open={open} result={result} axes={axes} />
+      )}
+    </Panel>
+  );
+}
+
+function CallCharts({
+  run,
+  rows,
+  open,
+  result,
+  axes,
+}: Props & { result: Column; axes: readonly Axes[] }) {
+  return (
+    <>
       <div class={axes.length > 1 ? "small-charts" : "one-chart"}>
         {axes.map((one) => (
           <ResultChart
@@ -56,7 +95,7 @@ export function Plots({ run, rows, open }: Props) {
         ))}
       </div>
       <p class="soft">{legendText({ run, rows }, axes, result)}</p>
-    </Panel>
+    </>
   );
 }
 
@@ -82,7 +121,8 @@ function legendText(
   );
   return [
     undrawn.length > 0 &&
-      `Not drawn: ${count(undrawn.length, "call")} whose ${result.name} is NaN, infinite or missing.`,
+      `${isMap ? "Grey, or marked with *" : "Not drawn"}: ${count(undrawn.length, "call")} ` +
+        `whose ${result.name} is NaN, infinite or missing.`,
     isMap && cells < run.rows.length && "A cell is the mean of its calls.",
     hasMeans && "Lines and diamonds are means of the calls with the same value.",
     run.page.counts.failed > 0 && "× marks failed calls.",
@@ -116,13 +156,17 @@ function Extremes({ run, rows, open, result }: Props & { result: Column }) {
         <li key={at}>
           {at === 0 ? "Lowest" : "Highest"} {result.name}: <b>{cellText(result.values[row])}</b> in{" "}
           <CallLink run={run} row={row} open={open} />
+          {tiesText(
+            rows.filter((other) => result.values[other] === result.values[row]).length,
+            "call",
+          )}
         </li>
       ))}
     </ul>
   );
 }
 
-function Choice(props: {
+export function Choice(props: {
   label: string;
   of: readonly Column[];
   chosen: Column | undefined;

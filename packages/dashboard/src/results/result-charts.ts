@@ -1,7 +1,9 @@
 // Builds the Observable Plot options for plotting a result against one input, or over a grid of two.
+
 import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
+import { colourRange } from "./colour-scale.js";
 import { isLogarithmic, thinned } from "./plot-choice.js";
 import { type Column, cellText, type Run } from "./run.js";
 
@@ -15,15 +17,29 @@ export interface Drawing {
   readonly width: number;
 }
 
-const labelChars = 16;
+const labelChars = 32;
 const charPx = 6.5;
 /** Above this many distinct values, colours use a continuous scale instead of categories. */
 export const colourLevels = 10;
 
-const tickText = (value: unknown): string =>
+export const tickText = (value: unknown): string =>
   typeof value === "number"
-    ? cellText(Number(value.toPrecision(4)))
+    ? cellText(Number.isInteger(value) ? value : Number(value.toPrecision(4)))
     : shortenMiddle(inputText(value), labelChars);
+
+/** Formats the labels of an axis or legend. Fractions get the fewest digits that keep all labels distinct. */
+function labelFormat(labels: readonly string[]): (label: string) => string {
+  const rounded = (label: string, digits: number) => {
+    const isFraction = String(Number(label)) === label && Math.abs(Number(label) % 1) > 0;
+    if (!isFraction) return tickText(label);
+    const value = Number(Number(label).toPrecision(digits));
+    return Math.abs(value) < 1e-3 ? value.toExponential() : String(value);
+  };
+  const areDistinct = (digits: number) =>
+    new Set(labels.map((label) => rounded(label, digits))).size === labels.length;
+  const digits = [3, 4, 6, 10].find(areDistinct) ?? 17;
+  return (label) => rounded(label, digits);
+}
 
 const meanOf = (rows: readonly number[], numbers: Float64Array): number =>
   rows.reduce((sum, row) => sum + (numbers[row] as number), 0) / rows.length;
@@ -37,22 +53,29 @@ function tipText({ run, result }: Drawing, row: number): string {
   const value = result.values[row];
   const what =
     value === null ? run.column("status").values[row] : `${result.name} = ${cellText(value)}`;
-  return `call ${run.callAt(row)}: ${what}\n${run.inputsText(row)}`;
+  return `${run.callName(row)}: ${what}\n${run.inputsText(row)}`;
 }
 
-export const numberAxis = (values: readonly number[]): Plot.ScaleOptions =>
-  isLogarithmic(values)
-    ? { type: "log", tickFormat: "~g" }
-    : { type: "linear", tickFormat: tickText };
+export function numberAxis(values: readonly number[]): Plot.ScaleOptions {
+  if (isLogarithmic(values)) return { type: "log", tickFormat: "~g" };
+  const least = values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+  const span = values.reduce((a, b) => Math.max(a, b), least) - least;
+  // Over a longer span, Plot's own ticks are whole numbers anyway.
+  const isCounted = span <= 12 && values.every(Number.isInteger);
+  const ticks = isCounted && { ticks: Array.from({ length: span + 1 }, (_, k) => least + k) };
+  return { type: "linear", tickFormat: tickText, ...ticks };
+}
 
 /** Returns a categorical axis with as many labels as fit. */
-function levelAxis(labels: readonly string[], roomPx: number, isVertical = false) {
-  const longestPx = charPx * labels.reduce((most, one) => Math.max(most, tickText(one).length), 0);
+export function levelAxis(labels: readonly string[], roomPx: number, isVertical = false) {
+  const tickFormat = labelFormat(labels);
+  const longestPx =
+    charPx * labels.reduce((most, one) => Math.max(most, tickFormat(one).length), 0);
   const isTurned = !isVertical && labels.length * (longestPx + 8) > roomPx;
   const every = Math.ceil((labels.length * 18) / roomPx);
   const ticks = labels.filter((_, at) => at % every === 0);
-  const axis = { domain: labels, ticks, tickFormat: tickText, tickRotate: isTurned ? -40 : 0 };
-  return { axis, marginPx: isVertical ? longestPx + 30 : 38 + (isTurned ? 0.65 * longestPx : 0) };
+  const axis = { domain: labels, ticks, tickFormat, tickRotate: isTurned ? -40 : 0 };
+  return { axis, marginPx: isVertical ? longestPx + 30 : 42 + (isTurned ? 0.65 * longestPx : 0) };
 }
 
 const labelAt = ({ values }: Column, row: number): string => String(values[row]);
@@ -85,6 +108,7 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
     x: {
       label: x.name,
       labelArrow: false,
+      labelOffset: marginPx - 6,
       inset: 10,
       ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
     },
@@ -159,7 +183,8 @@ export function colourOf(column: Column) {
     return { scale, at: (row: number): number | string => numbers[row] as number };
   }
   const legend = levels.length <= colourLevels;
-  const tickFormat = (label: string) => `${name} = ${tickText(label)}`;
+  const format = labelFormat(levels.map(String));
+  const tickFormat = (label: string) => `${name} = ${format(label)}`;
   const scale: Plot.ScaleOptions = {
     type: "categorical",
     legend,
@@ -184,33 +209,72 @@ export function heatMap(drawing: Drawing & { readonly second: Column }): Plot.Pl
         ? `mean of ${known.length} calls: ${cellText(value)}`
         : tipText(drawing, row);
     const hasFailed = all.some((one) => failed.has(one));
-    return { row, x: labelAt(x, row), y: labelAt(y, row), value, title, hasFailed };
+    const undrawn = all
+      .map((one) => result.values[one])
+      .find((cell) => cell !== null && !Number.isFinite(Number(cell)));
+    const note = known.length === 0 ? cellText(undrawn) : undrawn === undefined ? "" : "*";
+    return { row, x: labelAt(x, row), y: labelAt(y, row), value, title, hasFailed, note };
   });
+  return gridChart(cells, { x, y, width, label: result.name });
+}
+
+interface GridCell {
+  readonly x: string;
+  readonly y: string;
+  /** NaN if the cell has no value. */
+  readonly value: number;
+  readonly title: string;
+  /** Follows the value, or stands in its place. */
+  readonly note: string;
+  readonly hasFailed?: boolean;
+}
+
+export function gridChart(
+  cells: readonly GridCell[],
+  { x, y, width, label }: { x: Column; y: Column; width: number; label: string },
+): Plot.PlotOptions {
   const filled = cells.filter(({ value }) => Number.isFinite(value));
   const plotPx = Math.min(420, Math.max(160, 40 * y.levels.length));
   const left = levelAxis(y.levels.map(String), plotPx, true);
   const bottom = levelAxis(x.levels.map(String), width - left.marginPx);
   const hasRoom = (width - left.marginPx) / x.levels.length > 50 && plotPx / y.levels.length > 16;
   const place = { x: "x", y: "y" };
-  const inverse = { fill: "white", stroke: "#222", strokeWidth: 3 };
+  const { type, domain, shareOf, isClipped } = colourRange(filled.map(({ value }) => value));
+  const empty = cells.filter(({ value, note }) => !Number.isFinite(value) && note !== "");
+  const text = ({ value, note }: GridCell) => (hasRoom ? tickText(value) : "") + note;
+  const isLight = ({ value }: GridCell) => shareOf(value) > 0.5;
   return {
     height: plotPx + bottom.marginPx,
     marginLeft: left.marginPx,
     marginBottom: bottom.marginPx,
-    x: { type: "band", label: x.name, padding: 0.03, round: false, ...bottom.axis },
+    x: {
+      type: "band",
+      label: x.name,
+      labelOffset: bottom.marginPx - 6,
+      padding: 0.03,
+      round: false,
+      ...bottom.axis,
+    },
     y: { type: "band", label: y.name, padding: 0.03, round: false, reverse: true, ...left.axis },
     color: {
       legend: filled.length > 0,
-      label: result.name,
+      label: isClipped ? `${label} (outliers are off the scale)` : label,
       scheme: "viridis",
       ticks: 4,
-      ...numberAxis(filled.map(({ value }) => value)),
+      type,
+      domain,
+      clamp: true,
+      tickFormat: "~g",
     },
     marks: [
       Plot.cell(filled, { ...place, fill: "value" }),
-      hasRoom
-        ? Plot.text(filled, { ...place, ...inverse, text: ({ value }) => tickText(value) })
-        : null,
+      Plot.cell(empty, { ...place, fill: "var(--line)" }),
+      Plot.text(empty, { ...place, text: hasRoom ? "note" : () => "?" }),
+      Plot.text(filled.filter(isLight), { ...place, text, fill: "black" }),
+      Plot.text(
+        filled.filter((cell) => !isLight(cell)),
+        { ...place, text, fill: "white" },
+      ),
       Plot.dot(
         cells.filter((cell) => cell.hasFailed),
         { ...place, symbol: "times", r: 5, stroke: "var(--failed)", strokeWidth: 2 },

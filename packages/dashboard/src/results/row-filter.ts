@@ -68,7 +68,8 @@ export interface Order {
 export function sortRows(run: Run, rows: readonly number[], { name, descends }: Order): number[] {
   const { values } = run.column(name);
   const statuses = run.column("status").values;
-  const isLast = (row: number) => name !== "call" && name !== "status" && statuses[row] !== "done";
+  const isLast = (row: number) =>
+    name !== run.calls.name && name !== "status" && statuses[row] !== "done";
   return rows
     .map((row) => ({ row, key: sortKeyOf(values[row]), last: Number(isLast(row)) }))
     .sort((a, b) => a.last - b.last || compareKeys(a.key, b.key, descends))

@@ -17,7 +17,7 @@ interface Props {
 }
 
 export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
-  const [order, setOrder] = useState<Order>({ name: "call", descends: false });
+  const [order, setOrder] = useState<Order>({ name: run.calls.name, descends: false });
   const [names, setNames] = useState(() => usualColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
   // Changing the filter or sort order returns to the first page.
@@ -43,7 +43,7 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
           <Heads columns={columns} order={order} onOrder={setOrder} />
           <tbody>
             {sorted.slice(from, to).map((row) => (
-              <Row key={row} columns={columns} row={row} open={open} />
+              <Row run={run} key={row} columns={columns} row={row} open={open} />
             ))}
           </tbody>
         </table>
@@ -71,11 +71,11 @@ const noMatchText = ({ text }: Filter): string =>
     : "No call matches";
 
 /** Returns the default columns, which omit constant inputs and rarely needed details. */
-function usualColumns({ columns }: Run): ReadonlySet<string> {
+function usualColumns({ columns, calls }: Run): ReadonlySet<string> {
   const isUsual = ({ name, role, varies, values }: Column) => {
     if (role === "input") return varies;
     if (name === "error") return values.some(Boolean);
-    return role === "result" || ["call", "status", "seconds"].includes(name);
+    return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };
   return new Set(columns.filter(isUsual).map(({ name }) => name));
 }
@@ -158,7 +158,17 @@ function Heads(props: { columns: readonly Column[]; order: Order; onOrder: (to: 
   );
 }
 
-function Row({ columns, row, open }: { columns: readonly Column[]; row: number; open: Open }) {
+function Row({
+  run,
+  columns,
+  row,
+  open,
+}: {
+  run: Run;
+  columns: readonly Column[];
+  row: number;
+  open: Open;
+}) {
   return (
     <tr onClick={() => open(row)}>
       {columns.map((column) => {
@@ -167,7 +177,7 @@ function Row({ columns, row, open }: { columns: readonly Column[]; row: number; 
         const tone = name === "error" || (name === "status" && text === "failed") ? "failed" : "";
         return (
           <td key={name} class={`${alignment(column)} ${tone}`} title={String(values[row] ?? "")}>
-            {name === "call" ? (
+            {name === run.calls.name ? (
               <button type="button" class="link">
                 {text}
               </button>

@@ -1,6 +1,8 @@
 // What the report makes of odd values: NaN, missing inputs, very large integers, and filters as people type them.
+
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
+import { colourRange } from "./colour-scale.js";
 import { filterRows } from "./row-filter.js";
 import { extremesOf, Run } from "./run.js";
 
@@ -23,6 +25,19 @@ const run = new Run({
 test("extremes skip NaN and missing values, and are exact for large integers", () => {
   expect(extremesOf(run.column("loss"), run.rows)).toEqual([1, 3]);
   expect(extremesOf(run.column("big"), run.rows)).toEqual([0, 1]);
+});
+
+test("colours ignore a diverged value, and are logarithmic over a wide range", () => {
+  expect(colourRange([0.2, 0.3, 0.35, 0.4, 0.5, 4100])).toMatchObject({
+    type: "linear",
+    domain: [0.2, 0.5],
+    isClipped: true,
+  });
+  expect(colourRange([1e-5, 1e-4, 1e-3, 0.01, 0.1, 1])).toMatchObject({
+    type: "log",
+    domain: [1e-5, 1],
+  });
+  expect(colourRange([0, 0, 0, 0, 0, 1]).domain).toEqual([0, 1]);
 });
 
 test("a missing input and an empty text can be told apart", () => {

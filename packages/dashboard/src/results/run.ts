@@ -40,8 +40,9 @@ export class Column implements PageColumn {
     return this.#numbers;
   }
 
-  /** The column's distinct values, sorted. */
+  /** The column's distinct values. Named inputs keep the order in which they were given; others are sorted. */
   get levels(): readonly Cell[] {
+    if (this.role === "input" && this.numbers === null) this.#levels ??= [...new Set(this.values)];
     this.#levels ??= [...new Set(this.values)]
       .map((cell) => ({ cell, key: sortKeyOf(cell) }))
       .sort((a, b) => compareKeys(a.key, b.key))
@@ -64,7 +65,7 @@ export class Run {
   constructor(page: ResultsPage) {
     this.page = page;
     this.columns = page.columns.map((column) => new Column(column));
-    this.rows = Array.from(this.column("call").values.keys());
+    this.rows = Array.from(this.calls.values.keys());
     this.inputs = this.columns.filter(({ role, varies }) => role === "input" && varies);
   }
 
@@ -73,24 +74,39 @@ export class Run {
     return this.columns.find((column) => column.name === name) as Column;
   }
 
+  /** The column with the calls' numbers. */
+  get calls(): Column {
+    return this.columns[0] as Column;
+  }
+
+  /** Names a call by its number, and also by its place in the list of results if an update has moved calls. */
+  callName(row: number): string {
+    const position = this.page.positions?.[row];
+    return `${this.calls.name} ${this.callAt(row)}${position === undefined ? "" : ` at results[${position}]`}`;
+  }
+
   callAt(row: number): number {
-    return this.column("call").values[row] as number;
+    return this.calls.values[row] as number;
   }
 
   /** Returns the row of a call, or undefined if the call is not among those sampled for the report. */
   rowOf(call: number): number | undefined {
-    this.#rowsOfCalls ??= new Map(this.column("call").values.map((one, row) => [one, row]));
+    this.#rowsOfCalls ??= new Map(this.calls.values.map((one, row) => [one, row]));
     return this.#rowsOfCalls.get(call);
   }
 
   /** Formats a row's inputs, as in `lr = 0.1, depth = 3`. */
   inputsText(row: number): string {
-    const named = this.inputs.slice(0, inputsNamed);
-    const texts = named.map(
-      ({ name, values }) => `${name} = ${cellText(values[row]) || inputText(values[row])}`,
-    );
-    return [...texts, ...(named.length < this.inputs.length ? ["…"] : [])].join(", ");
+    return inputsText(this.inputs, row);
   }
+}
+
+export function inputsText(inputs: readonly Column[], row: number): string {
+  const named = inputs.slice(0, inputsNamed);
+  const texts = named.map(
+    ({ name, values }) => `${name} = ${cellText(values[row]) || inputText(values[row])}`,
+  );
+  return [...texts, ...(named.length < inputs.length ? ["…"] : [])].join(", ");
 }
 
 /** The rows with the lowest and the highest value; undefined if none has a number. */

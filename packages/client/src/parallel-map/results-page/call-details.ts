@@ -12,8 +12,8 @@ import {
 } from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { readJson } from "../status/records.js";
-import { previewOf } from "./array-preview.js";
 import { reportLimits } from "./limits.js";
+import { SharedAxes } from "./shared-axes.js";
 
 const bytesOf = (value: unknown): number => Buffer.byteLength(pageJson(value));
 
@@ -50,6 +50,7 @@ export async function readPreviews(state: RunState, positions: readonly number[]
   const { previewCalls, previewArrays, previewsBytes, resultBytes, resultsBytes } = reportLimits;
   const previews: ArrayPreview[] = [];
   const used = { read: 0, written: 0 };
+  const axes = new SharedAxes();
   let shown = 0;
   for (const call of await state.callsAt(positions.slice(0, previewCalls))) {
     const { bytes = Number.POSITIVE_INFINITY, apart = [] } = call.result?.written ?? {};
@@ -58,7 +59,7 @@ export async function readPreviews(state: RunState, positions: readonly number[]
     used.read += all;
     // Ignore damaged files, which the table already reports.
     const arrays = await numericArrays(state, call).catch(() => []);
-    const own = arrays.slice(0, previewArrays).map((array) => previewOf(call.id, array));
+    const own = axes.preview(call.id, arrays.slice(0, previewArrays));
     used.written += bytesOf(own);
     if (used.written > previewsBytes) break;
     previews.push(...own);
@@ -66,7 +67,7 @@ export async function readPreviews(state: RunState, positions: readonly number[]
     if (used.read > resultsBytes) break;
   }
   return {
-    previews,
+    previews: axes.finish(previews),
     shown,
     isCut: shown < positions.length && (previews.length > 0 || shown === 0),
   };

@@ -2,6 +2,8 @@
 
 /** These limits keep the table, logs and previews together below 20 MB. */
 export const reportLimits = Object.freeze({
+  /** The largest summary of repetitions. */
+  repetitionsBytes: 1_500_000,
   /** A table that exceeds either limit is sampled. */
   rows: 100_000,
   tableBytes: 12_000_000,

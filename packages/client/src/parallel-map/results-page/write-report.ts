@@ -1,5 +1,6 @@
 // Writes the report of a run as one HTML file, using only the run folder. The page template comes from the
 // dashboard package.
+
 import { open, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
@@ -25,6 +26,7 @@ import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
 import { type PageTable, readPageTable } from "./page-table.js";
+import { repetitionsOf } from "./repetitions.js";
 import { fitting, rowsByPriority } from "./row-priority.js";
 import { originOf, requestsOf } from "./run-origin.js";
 
@@ -112,6 +114,12 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   );
   const withLogs = kept.map((at) => ({ at, hasFailed: status[at] === "failed" }));
   const cause = end?.cause ?? run.detached?.cause;
+  const repetitions = repetitionsOf(table);
+  const hasRoom = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
+  const hasMoved = table.fixed("call").some((call, at) => call !== at);
+  // In Python's data frame, `call` is the position, and `task_id` the number.
+  const { isFromPython, columns } = opened.table;
+  const numberName = hasMoved && isFromPython && !columns.includes("task_id") ? "task_id" : "call";
   const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
   return {
     function: run.function,
@@ -124,11 +132,19 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
       ...new Set([cause ?? [], opened.warnings, lostText(run), earlierCodeText(run)].flat()),
     ],
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
-    notes: [...sampleNotes(table, kept), ...table.notes, ...otherNotes(causes.length, arrays)],
+    notes: [
+      ...sampleNotes(table, kept),
+      ...table.notes,
+      ...otherNotes(causes.length, arrays),
+      ...(hasRoom ? [] : ["There are too many settings to average their repetitions."]),
+    ],
     columns: table.columns.map((one) => ({
       ...one,
+      name: one.name === "call" ? numberName : one.name,
       values: rows.map((at) => one.values[at] ?? null),
     })),
+    positions: hasMoved ? rows : undefined,
+    repetitions: hasRoom ? repetitions : undefined,
     outputs: await readOutputs(state, withLogs),
     previews: arrays.previews,
     failures: describeCauses(table, causes),

@@ -1,0 +1,57 @@
+// Guesses whether a run repeats each setting, and averages its results over all calls of a setting.
+import type { Cell, Mean, PageColumn, Repetitions } from "@acme/protocol/dashboard";
+import { groupBy, numberIn } from "@acme/runtime/values";
+import type { PageTable } from "./page-table.js";
+
+/** The table renames an input to `input_seed` if the function returns a `seed` too. */
+const countsRepetitions = ({ name, values }: PageColumn): boolean =>
+  /^(?:input_)?(?:seed|repeat|repetition|fold)$/.test(name) &&
+  values.every((cell) => Number.isInteger(numberIn(cell)));
+
+/** The mean of a boolean result is a rate. */
+const numberOf = (cell: Cell | undefined) =>
+  typeof cell === "boolean" ? Number(cell) : numberIn(cell);
+
+export function repetitionsOf(table: PageTable): Repetitions | undefined {
+  const varying = table.varying("input");
+  const over = varying.filter(countsRepetitions);
+  if (over.length === 0 && varying.length > 0) return undefined;
+  const inputs = varying.filter((column) => !over.includes(column));
+  const keyOf = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
+  const settings = [...groupBy([...table.fixed("call").keys()], keyOf).values()];
+  // In a random search, each setting has a seed of its own.
+  if (2 * settings.length > table.count) return undefined;
+  const results = table.columns.filter(
+    ({ role, values }) =>
+      role === "result" && values.every((cell) => cell === null || numberOf(cell) !== undefined),
+  );
+  return {
+    over: over.map(({ name }) => name),
+    inputs: inputs.map((column) => ({
+      ...column,
+      values: settings.map(([row]) => column.values[row] ?? null),
+    })),
+    calls: settings.map((rows) => rows.length),
+    results: results.map(({ name, values }) => ({
+      name,
+      means: settings.map((rows) => meanOf(rows.map((row) => numberOf(values[row]) ?? Number.NaN))),
+    })),
+  };
+}
+
+function meanOf(all: readonly number[]): Mean {
+  // Sorting makes the sum independent of the order, so that equal sets of values tie exactly.
+  const values = Float64Array.from(all.filter(Number.isFinite)).sort();
+  const count = values.length;
+  if (count < 2) return { mean: values[0] ?? null, margin: null, count };
+  const mean = values.reduce((sum, value) => sum + value) / count;
+  const variance = values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (count - 1);
+  return { mean, margin: studentQuantile(count - 1) * Math.sqrt(variance / count), count };
+}
+
+/** Returns the 97.5 % quantile of Student's t. Beyond the table, a Cornish-Fisher expansion is within 0.1 %. */
+function studentQuantile(degrees: number): number {
+  const expansion =
+    1.959964 + 2.372271 / degrees + 2.822499 / degrees ** 2 + 2.55585 / degrees ** 3;
+  return [12.7062, 4.30265, 3.18245, 2.77645, 2.57058][degrees - 1] ?? expansion;
+}

@@ -1,0 +1,29 @@
+// Chooses the range of a colour scale, so that one outlier does not give all other values the same colour.
+import { isLogarithmic } from "./plot-choice.js";
+
+/** A value is an outlier if it is this many times further from the middle 80 % of the values than those spread. */
+const outlierSpreads = 3;
+
+/** Takes finite values. `isClipped` says that outliers lie outside of the domain. */
+export function colourRange(values: readonly number[]) {
+  const sorted = values.toSorted((a, b) => a - b);
+  const tenth = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);
+  const middle = sorted.slice(tenth, sorted.length - tenth);
+  const isLog = isLogarithmic(sorted) && (middle.at(-1) ?? 0) >= 10 * (middle[0] ?? 0);
+  const place = isLog ? Math.log : Number;
+  const [low, high] = [place(middle[0] ?? 0), place(middle.at(-1) ?? 0)];
+  const reach = outlierSpreads * (high - low) || Number.POSITIVE_INFINITY;
+  const usual = sorted.filter(
+    (value) => place(value) >= low - reach && place(value) <= high + reach,
+  );
+  const domain: [number, number] = [usual[0] ?? 0, usual.at(-1) ?? 0];
+  /** Returns a value's place on the scale, where the domain reaches from 0 to 1. */
+  const shareOf = (value: number) =>
+    (place(value) - place(domain[0])) / (place(domain[1]) - place(domain[0]));
+  return {
+    type: isLog ? ("log" as const) : ("linear" as const),
+    domain,
+    shareOf,
+    isClipped: usual.length < sorted.length,
+  };
+}

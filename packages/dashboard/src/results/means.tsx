@@ -1,0 +1,183 @@
+// Shows a result as the mean of each setting's repetitions: the best and worst setting, and a chart with
+// confidence intervals. The means were computed over all calls when the report was written.
+import type { Mean, Repetitions } from "@acme/protocol/dashboard";
+import { shortenEnd } from "@acme/runtime/text";
+import * as Plot from "@observablehq/plot";
+import { useMemo } from "preact/hooks";
+import { count } from "../shell/formats.js";
+import { Chart } from "./chart.js";
+import { isGrid } from "./plot-choice.js";
+import { colourOf, gridChart, levelAxis, numberAxis, tickText } from "./result-charts.js";
+import { Column, cellText, inputsText } from "./run.js";
+
+/** With more values of the second input, a heat map is easier to read than a curve for each. */
+const curvesShown = 5;
+/** A ranking shows this many settings from each end. */
+const ranksShown = 12;
+
+interface Summary {
+  readonly name: string;
+  readonly inputs: readonly Column[];
+  readonly settings: readonly ReturnType<typeof settingOf>[];
+}
+
+function settingOf({ mean, margin, count: known }: Mean, at: number, calls: number, label: string) {
+  const value = mean ?? Number.NaN;
+  const interval = margin === null ? "" : ` ± ${tickText(Number(margin.toPrecision(2)))}`;
+  const text = mean === null ? "no value" : cellText(mean) + interval;
+  const basis = `${known < calls ? `only ${known} of ` : ""}${count(calls, "call")}`;
+  const [low, high] = [value - (margin ?? 0), value + (margin ?? 0)];
+  return {
+    at,
+    label,
+    value,
+    low,
+    high,
+    text,
+    basis,
+    note: known < calls ? "*" : "",
+    title: `${label}\n${text} (${basis})`,
+  };
+}
+
+export function Means({ of, name }: { of: Repetitions; name: string }) {
+  const summary = useMemo((): Summary => {
+    const inputs = of.inputs.map((column) => new Column(column));
+    const { means = [] } = of.results.find((one) => one.name === name) ?? {};
+    return {
+      name,
+      inputs,
+      settings: means.map((mean, at) =>
+        settingOf(mean, at, of.calls[at] ?? 0, inputsText(inputs, at)),
+      ),
+    };
+  }, [of, name]);
+  const { inputs, settings } = summary;
+  const sorted = ranked(summary);
+  const ends =
+    inputs.length === 0
+      ? { Mean: sorted[0] }
+      : { "Lowest mean": sorted[0], "Highest mean": sorted.at(-1) };
+  const incomplete = settings.filter(({ note }) => note !== "").length;
+  return (
+    <>
+      <ul class="extremes">
+        {Object.entries(ends).map(
+          ([title, one]) =>
+            one && (
+              <li key={title}>
+                {title} {name}: <b>{one.text}</b> {one.label && `with ${one.label} `}({one.basis})
+                {tiesText(sorted.filter(({ value }) => value === one.value).length, "setting")}
+              </li>
+            ),
+        )}
+      </ul>
+      {inputs.length === 0 ? null : (
+        <div class="one-chart">
+          <Chart
+            label={`mean ${name} of each setting`}
+            options={(width) => chartOf(summary, width)}
+            of={[summary]}
+          />
+        </div>
+      )}
+      <p class="soft">
+        Intervals are 95 % confidence intervals of the mean, if the repetitions are independent.
+        {incomplete > 0 &&
+          inputs.length > 0 &&
+          ` * marks ${count(incomplete, "setting")} with calls that failed, ` +
+            "are unfinished, or gave NaN or infinity. The mean leaves those out."}
+      </p>
+    </>
+  );
+}
+
+export const tiesText = (equal: number, noun: string): string =>
+  equal > 1 ? `, tied with ${count(equal - 1, `other ${noun}`)}` : "";
+
+const ranked = ({ settings }: Summary) =>
+  settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
+
+function chartOf(summary: Summary, width: number): Plot.PlotOptions {
+  const [x, y, third] = summary.inputs.toSorted((a, b) => b.levels.length - a.levels.length);
+  if (x === undefined || third !== undefined || (y && !isGrid(x, y)))
+    return rankingChart(summary, width);
+  if (y === undefined || y.levels.length <= curvesShown) return curvesChart(summary, x, y, width);
+  const cells = summary.settings.map((one) => ({
+    ...one,
+    x: String(x.values[one.at]),
+    y: String(y.values[one.at]),
+  }));
+  return gridChart(cells, { x, y, width, label: `mean ${summary.name}` });
+}
+
+const scaleOf = ({ name, settings }: Summary): Plot.ScaleOptions => ({
+  ...{ label: `mean ${name}`, labelArrow: false, grid: true, inset: 12 },
+  ...numberAxis(settings.flatMap(({ low, high }) => [low, high])),
+});
+
+const starLook = { text: "note", fill: "var(--failed)", fontSize: 18 };
+
+function curvesChart(
+  summary: Summary,
+  x: Column,
+  second: Column | undefined,
+  width: number,
+): Plot.PlotOptions {
+  const isNumeric = x.numbers?.every(Number.isFinite) === true;
+  const colour = second && colourOf(second);
+  const points = summary.settings.map((one) => ({
+    ...one,
+    x: isNumeric ? x.numbers?.[one.at] : String(x.values[one.at]),
+    colour: colour?.at(one.at),
+  }));
+  const { axis, marginPx } = levelAxis(isNumeric ? [] : x.levels.map(String), width - 80);
+  const stroke = colour ? "colour" : "var(--done)";
+  const marks = (second?.levels ?? [undefined]).flatMap((level, k, all) => {
+    const own = points.filter(({ at }) => second?.values[at] === level);
+    // Shift the curves a little, so that their intervals do not hide each other.
+    const dx = 6 * (k - (all.length - 1) / 2);
+    const place = { x: "x", y: "value", dx };
+    return [
+      isNumeric ? Plot.line(own, { ...place, stroke, sort: "x" }) : null,
+      Plot.ruleX(own, { x: "x", y1: "low", y2: "high", dx, stroke, strokeWidth: 1.5 }),
+      Plot.dot(own, { ...place, fill: stroke, r: 3.5 }),
+      Plot.text(own, { ...place, ...starLook, dx: dx + 9 }),
+      Plot.text(
+        own.filter(({ value }) => Number.isNaN(value)),
+        { x: "x", dx, frameAnchor: "bottom", ...starLook },
+      ),
+    ];
+  });
+  return {
+    ...{ height: 300 + marginPx, marginLeft: 56, marginTop: 26, marginBottom: marginPx },
+    x: {
+      ...{ label: x.name, labelArrow: false, labelOffset: marginPx - 6, inset: 20 },
+      ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
+    },
+    y: scaleOf(summary),
+    ...(colour && { color: colour.scale }),
+    marks: [...marks, Plot.tip(points, Plot.pointer({ x: "x", y: "value", title: "title" }))],
+  };
+}
+
+function rankingChart(summary: Summary, width: number): Plot.PlotOptions {
+  const all = ranked(summary).map((one, rank) => ({ ...one, y: `${rank + 1}. ${one.label}` }));
+  const shown = all.filter((_, rank) => rank < ranksShown || rank >= all.length - ranksShown);
+  const place = { x: "value", y: "y" };
+  return {
+    ...{ marginLeft: width / 2, marginBottom: 42 },
+    x: scaleOf(summary),
+    y: {
+      label: null,
+      domain: shown.map(({ y }) => y),
+      tickFormat: (label: string) => shortenEnd(label, Math.floor(width / 13)),
+    },
+    marks: [
+      Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),
+      Plot.dot(shown, { ...place, fill: "var(--done)", r: 3.5 }),
+      Plot.text(shown, { ...place, ...starLook, dx: 9 }),
+      Plot.tip(shown, Plot.pointer({ ...place, title: "title" })),
+    ],
+  };
+}
