@@ -101,7 +101,8 @@ class Jobs(SlurmTest):
             until(lambda count=count: len(jobs()) == count, lambda cell=cell: cell.text)
             self.assertEqual(jobs("%m %l"), asked)
             self.interrupt(cell)
-            self.assert_nothing_is_left()
+            # `acme serve` stays for the kernel's next map, but batch jobs do not.
+            until(lambda: not jobs(), jobs)
 
     def test_max_mem_limits_the_larger_jobs_of_calls_that_need_more(self):
         self.cell(GREEDY)
