@@ -450,7 +450,7 @@ test("warns about options without effect, and rejects invalid options", () => {
   expect(() => storageRules(unknown)).toThrow('output "paper" is unknown');
   const misspelt = { outputdir: "x", ouput: "memory" } as ComputeMapOptions;
   expect(() => storageRules(misspelt)).toThrow(
-    "outputdir: there is no such option, perhaps outputDir; there are output, ",
+    "outputdir: there is no such option, perhaps outputDir; there are needs, ",
   );
   for (const client of ["tcp://127.0.0.1:8786", Promise.resolve()]) {
     const options = { client } as unknown as ComputeMapOptions;
