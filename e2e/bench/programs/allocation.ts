@@ -4,16 +4,17 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, writeFileSync } from "node:fs";
 import { command, ParallelMap, waitForRun } from "@acme/client";
 import "@acme/jobqueue";
-import { program } from "#e2e/harness/acme-command.js";
 import { parametersOf, report } from "./serve.js";
 
 interface Parameters {
   readonly seconds: number[];
   readonly system: string;
+  /** Path of the `acme` command. */
+  readonly program: string;
   readonly kind: "allocation" | "detached" | "script";
 }
 
-const { workers, seconds, system, kind } = parametersOf<Parameters>();
+const { workers, seconds, system, kind, program } = parametersOf<Parameters>();
 const startMs = performance.now();
 const input = `#!/bin/bash\nseconds=(${seconds.join(" ")})\nsleep \${seconds[$SLURM_ARRAY_TASK_ID]}\n`;
 const flags = [`--array=0-${seconds.length - 1}%${workers}`, "--mem=100M"];

@@ -1,5 +1,6 @@
 // What a map costs on SLURM: the core-seconds that its jobs were allocated, over those that its calls
 // needed. The calls sleep, so that two cores can stand for a cluster.
+import { program } from "#e2e/harness/acme-command.js";
 import type { Workload } from "../workload.js";
 import { startFarm } from "./counting-farm.js";
 
@@ -37,7 +38,7 @@ const allocation = (
   async run(repetition) {
     const seconds = repetition.quick ? durations.slice(-4) : durations;
     using farm = startFarm();
-    const given = { workers, seconds, host: farm.hostAddress, kind };
+    const given = { workers, seconds, host: farm.hostAddress, kind, program };
     const command = repetition.commandFor("allocation", given);
     const { elapsed = 0 } = await repetition.figuresOf({
       ...command,
