@@ -77,3 +77,34 @@ itInSoak(
     expect(await submit("--ignore", "a.dat")).toBe("");
   },
 );
+
+itInSoak("is outdated by a range or a variable that only a helper script reads", async () => {
+  const { env, write, submit } = project("python3 fit.py");
+  write("fit.py", 'import os\nprint(os.environ["RATE"], os.environ["SLURM_ARRAY_TASK_COUNT"])\n');
+  env.RATE = "5";
+  expect(await submit()).toBe("5 2,5 2");
+  expect(await submit("-a1-3")).toContain("outdated calls");
+  env.RATE = "6";
+  expect(await submit()).toContain("outdated calls");
+});
+
+itInSoak("watches the file that --input names for each index", async () => {
+  const { write, script, submit } = project("cat");
+  script("--array=1-2 --input=in_%a.txt");
+  write("in_1.txt", "a\n");
+  write("in_2.txt", "b\n");
+  expect(await submit()).toBe("a,b");
+  write("in_2.txt", "new\n");
+  expect(await submit()).toContain("in_2.txt changed");
+  expect(await submit("--update")).toBe("new");
+});
+
+it("gives each call an empty scratch folder, and creates the folder of --makes", async () => {
+  const { acme, env, submit } = project(
+    'cd "$SLURM_TMPDIR"; echo $SLURM_ARRAY_TASK_ID >> part; cd "$SLURM_SUBMIT_DIR"\n' +
+      'tee out/$SLURM_ARRAY_TASK_ID < "$SLURM_TMPDIR/part"',
+  );
+  env.SLURM_TMPDIR = acme.cwd;
+  expect(await submit("--makes", "out/{index}")).toBe("1,2");
+  expect(acme.lines("out/2")).toEqual(["2"]);
+});

@@ -194,7 +194,7 @@ function addProgram(map: Command): void {
   map
     .optionsGroup("Programs:")
     .option("-c, --command <line>", "run a program; {0} and {name} are replaced by inputs")
-    .option("--shell", "run the command with bash; inputs are passed as values, never as code")
+    .option("--shell", "run the command with bash; each input is passed as one quoted value")
     .addOption(reads.choices(["text", "lines", "json", "numbers", "none"]))
     .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", counts)
     .option("--env <name=value>", "environment variable for the program; repeatable", variable)

@@ -60,7 +60,7 @@ export function takeOption(words: string[], into: Directives): void {
   const [, long, inline] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
   const option = long
     ? longOption(long)
-    : options.find(({ letter }) => word.startsWith(`-${letter}`));
+    : options.find(({ letter }) => letter !== undefined && word.startsWith(`-${letter}`));
   if (option === undefined) throw new MapUsageError(`${word} is not an option of sbatch`);
   let value = long ? inline : word.slice(2) || undefined;
   if (option.takesValue) value ??= words.shift();

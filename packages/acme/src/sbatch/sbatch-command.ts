@@ -80,7 +80,7 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   if (isComplete)
     say(
       "all calls have succeeded before. Their outputs are checked only with --makes; to run them again, " +
-        `give --redo CALLS, or delete ${folder}`,
+        "give --redo CALLS or a new --output-dir",
     );
   const sendsMail = !flags.local && !isComplete;
   const thenCommand =
@@ -165,7 +165,8 @@ function optionsOf(
     ...place,
     ...(atOnce && { nWorkers: atOnce, parallelism: atOnce }),
     // The command carries these itself.
-    ...{ needs: undefined, makes: undefined },
+    needs: undefined,
+    makes: undefined,
     outputDir,
     // The calls return nothing, and a file for each would only use up the quota.
     output: "packed" as const,

@@ -5,15 +5,31 @@ import type { Directives } from "./directives.js";
 export const jobIdVariables = ["SLURM_JOB_ID", "SLURM_JOBID"];
 
 /** Sites create the scratch folders per job, and clear them only when the job ends. */
+const scratchVariables = [
+  "SLURM_TMPDIR",
+  "SLURM_SCRATCH",
+  "TMPDIR",
+  "L_SCRATCH_JOB",
+  "LOCAL_SCRATCH",
+  "SNIC_TMP",
+];
+
+/** Returns the variables with a job's scratch folder that the code reads, as `$NAME` or by a quoted name. */
+export const scratchVariablesIn = (code: string): string[] =>
+  scratchVariables.filter((name) => new RegExp(`[$\\{"']${name}\\b`).test(code));
+
 const ofOneJob = [
-  /\bSLURM_(?:JOB_?ID|TMPDIR|SCRATCH|RESTART_COUNT|JOB_(?:START|END)_TIME)\b/,
-  /(?<=\$\{?)(?:TMPDIR|L_SCRATCH_JOB|LOCAL_SCRATCH|SNIC_TMP|PBS_JOBID)\b/,
+  /\bSLURM_(?:JOB_?ID|RESTART_COUNT|JOB_(?:START|END)_TIME)\b/,
+  /(?<=\$\{?)PBS_JOBID\b/,
   /\bscontrol\s+requeue/,
 ];
 
 /** Returns why each call needs a job of its own, or undefined if calls can share jobs. */
 export function whyJobPerCall(code: string, directives: Directives): string | undefined {
-  const [use] = ofOneJob.flatMap((pattern) => pattern.exec(code) ?? []);
+  const [use] = [
+    ...ofOneJob.flatMap((pattern) => pattern.exec(code) ?? []),
+    ...scratchVariablesIn(code),
+  ];
   if (use !== undefined) return `the script uses ${use}`;
   const logs = `${directives.get("output")} ${directives.get("error")}`.replaceAll("%%", "");
   const [pattern] = /%\d*[jJS]/.exec(logs) ?? [];

@@ -18,7 +18,12 @@ import {
 } from "./directive-values.js";
 import { type Directives, readHeader, setDirective, takeVariables } from "./directives.js";
 import { callSize, refuseDirectives } from "./resources.js";
-import { inheritedVariables, jobIdVariables, refuseArrayCommands } from "./script-habits.js";
+import {
+  inheritedVariables,
+  jobIdVariables,
+  refuseArrayCommands,
+  scratchVariablesIn,
+} from "./script-habits.js";
 
 export interface Submission {
   /** The script as it was typed, and its arguments. */
@@ -26,7 +31,7 @@ export interface Submission {
   readonly args: readonly string[];
   readonly bytes: Buffer;
   readonly text: string;
-  /** The text of the script and of the shell scripts that it uses, without comments. */
+  /** The text of the script and of the scripts that it uses, without comments. */
   readonly code: string;
   readonly directives: Directives;
   /** The assignments of `--export`. `variables` has these and SLURM's own. */
@@ -69,9 +74,11 @@ export function readSubmission(
     ...variables,
     ...numbered,
   };
-  const { files, code } = readBatchScript({ path: resolve(path), folder }, known);
-  refuseArrayCommands(code);
-  const array = arrayOf(directives, code);
+  const place = { path: resolve(path), folder, input: directives.get("input") };
+  const { files, code, shellCode } = readBatchScript(place, known);
+  // A helper in another language may mention an array without needing one, so it is no reason to refuse.
+  refuseArrayCommands(shellCode);
+  const array = arrayOf(directives, shellCode);
   const dependsOnRange = /SLURM_ARRAY_TASK_(?:COUNT|MIN|MAX|STEP)/.test(code);
   return {
     path,
@@ -157,21 +164,30 @@ export function describeScript(submission: Submission, choices: Choices): BatchS
   const bytes = submission.bytes.toString("latin1");
   const input = directives.get("input");
   const identity = [
-    ...[readHeader(bytes, submission.path).body, exports, inherited, input],
+    readHeader(bytes, submission.path).body,
+    exports,
+    inherited,
+    input,
     submission.dependsOnRange && array && rangeVariables(array),
     code.includes("SLURM_JOB_NAME") && submission.jobName,
   ];
   const isTimed = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
-  const inputs = input === undefined ? [] : [resolve(directives.get("chdir") ?? "", input)];
   return {
     identity: hash("sha256", JSON.stringify(identity)),
-    ...{ bytes, arrayId, cpusPerNode, hasMemoryPerCpu, isJobPerCall, inherited, input },
-    files: { ...files, named: [...files.named, ...inputs] },
+    bytes,
+    arrayId,
+    cpusPerNode,
+    hasMemoryPerCpu,
+    isJobPerCall,
+    inherited,
+    input,
+    files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
     error: directives.get("error"),
     appends: /^a/i.test(directives.get("open-mode") ?? ""),
     variables: variablesOf(submission, arrayId),
     jobIdVariables: jobIdVariables.filter((name) => code.includes(name)),
+    scratchVariables: scratchVariablesIn(code),
     timeLimitMs: isTimed ? minutes * 60_000 : undefined,
     warning: parseBatchSignal(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),

@@ -1,6 +1,6 @@
 // A script that was written for `sbatch`, as part of a command, and what it sees in one call: its
 // interpreter, its environment variables and the names of its logs.
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { orElse, scriptJobVariable } from "@acme/runtime/values";
@@ -52,6 +52,8 @@ export interface BatchScript extends ScriptJobShape {
   readonly variables: Readonly<Record<"always" | "inJob" | "locally", Environment>>;
   /** The variables with the job's id that the script reads. Outside of a job, each call gets its own value. */
   readonly jobIdVariables: readonly string[];
+  /** The variables with a scratch folder that it reads. Outside of a job, each call gets its own folder. */
+  readonly scratchVariables: readonly string[];
   /** Hashes of the values that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
@@ -72,16 +74,25 @@ export function scriptWords(script: BatchScript, args: readonly string[], own: E
   writeFileSync(copy, bytes, { mode: 0o700 });
   // Linux passes the rest of the `#!` line as one argument.
   const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
-  const env = environmentOf(script, own);
+  const scratch = join(copyFolder, "scratch");
+  if (script.scratchVariables.length > 0) mkdirSync(scratch);
+  const env = environmentOf(script, own, scratch);
   return { program, args: [...(option ? [option] : []), copy, ...args], env, copyFolder };
 }
 
-function environmentOf(script: BatchScript, own: Environment): Environment {
+function environmentOf(script: BatchScript, own: Environment, scratch: string): Environment {
   const { [scriptJobVariable]: job, ...inherited } = process.env;
   const { always, inJob, locally } = script.variables;
   if (job) return { ...inherited, ...inJob, ...always, ...own };
   const ids = script.jobIdVariables.map((name) => [name, localJobId(script, own)]);
-  return { ...inherited, ...locally, ...Object.fromEntries(ids), ...always, ...own };
+  const folders = script.scratchVariables.map((name) => [name, scratch]);
+  return {
+    ...inherited,
+    ...locally,
+    ...Object.fromEntries([...ids, ...folders]),
+    ...always,
+    ...own,
+  };
 }
 
 const localJobId = ({ arrayId }: BatchScript, env: Environment): string =>

@@ -1,18 +1,12 @@
 // Programs started by the C library and by node: nobody should notice which of them it was.
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it } from "vitest";
+import { temporaryFolder } from "../map/fixtures/temporary-folder.js";
 import { programStarter } from "./posix-spawn.js";
 import { type ProgramStart, startByNode } from "./start-program.js";
-
-function temporaryFolder() {
-  const folder = mkdtempSync(join(realpathSync(tmpdir()), "start-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  return folder;
-}
 
 const script = (path: string, text: string) => writeFileSync(path, text, { mode: 0o755 });
 

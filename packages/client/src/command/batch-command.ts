@@ -1,5 +1,5 @@
 // Wraps a batch script as a command, whose one input is an object with the array index.
-import type { BatchScript, CommandSpec } from "@acme/calls";
+import { type BatchScript, type CommandSpec, templateText } from "@acme/calls";
 import {
   type CommandFunction,
   type CommandOptions,
@@ -14,7 +14,7 @@ export function batchCommand(
   [name = "", ...args]: readonly string[],
   options: Pick<CommandOptions, "cwd" | "needs" | "makes">,
 ): CommandFunction<unknown> {
-  const literal = (word: string) => word.replaceAll(/[{}]/g, "$&$&");
+  const literal = (word: string) => templateText([word]);
   const isArray = script.variables.always.SLURM_ARRAY_JOB_ID !== undefined;
   const plain = command(literal(name), args.map(literal), {
     ...options,

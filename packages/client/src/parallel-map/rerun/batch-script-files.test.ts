@@ -43,3 +43,12 @@ it.each([
   const all = [...files.scripts, ...files.named, ...globs, ...files.indexed.map(templateText)];
   expect(all.map((path) => relative(folder, path))).toEqual(expected);
 });
+
+it("reports a glob with the index as not watched", () => {
+  const folder = temporaryFolder();
+  const path = join(folder, "job.sh");
+  writeFileSync(path, "#!/bin/bash\nfit data/sub-$SLURM_ARRAY_TASK_ID/*.nii\n");
+  expect(readBatchScript({ path, folder }, {}).files.unresolved).toEqual([
+    "data/sub-{index}/*.nii",
+  ]);
+});

@@ -2,7 +2,7 @@
 // array index usually points into a list file or a glob, so these decide what each index means.
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
-import { readTemplate, type ScriptFiles, tinyglobby } from "@acme/calls";
+import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";
 import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
 import { withoutComments } from "./script-languages.js";
 import { computed, isFile, isFolder, isInstalled, type Mention } from "./script-places.js";
@@ -15,16 +15,24 @@ const wildcard = /[*?]|\[.+\]/;
 const withoutInputs =
   /^(?:mkdir|rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
+interface ScriptPlace {
+  readonly path: string;
+  /** The folder in which the script runs. */
+  readonly folder: string;
+  /** The file name pattern of `--input`. */
+  readonly input?: string | undefined;
+}
+
 /**
  * @internal
- * @param script - its path, and the folder in which it runs
- * @param variables - its environment, and its arguments under their numbers
- * @returns also the texts of the script and of the shell scripts that it sources or runs, without comments
+ * @param variables - the script's environment, and its arguments under their numbers
+ * @returns also the text of the script without comments, followed by all scripts that it uses (`code`), or
+ * only by the shell scripts among them (`shellCode`)
  */
 export function readBatchScript(
-  { path, folder }: { readonly path: string; readonly folder: string },
+  { path, folder, input }: ScriptPlace,
   variables: Readonly<Record<string, string>>,
-): { readonly files: ScriptFiles; readonly code: string } {
+): { readonly files: ScriptFiles; readonly code: string; readonly shellCode: string } {
   const language = languageOf(path) ?? "shell";
   const text = withoutComments(textOf(path), language);
   const words = new ScriptWords(folder, variables);
@@ -32,6 +40,10 @@ export function readBatchScript(
   else
     for (const [, , literal = ""] of text.matchAll(/(["'])([^"'\n]+)\1/g))
       words.inputs.add(literal);
+  if (input !== undefined) {
+    // Other patterns, such as the padded index `%3a`, are watched as globs.
+    words.inputs.add(resolve(folder, input.replaceAll("%a", indexMark).replaceAll(/%\d*./g, "*")));
+  }
   const outputs = new Set([path, ...words.pathsOf(words.outputs)]);
   const inputs = words.pathsOf(words.inputs).filter((one) => !outputs.has(one));
   const existing = inputs.filter((one) => isFile(one) || isFolder(one));
@@ -51,14 +63,16 @@ export function readBatchScript(
     ),
     unresolved: words.unresolved(),
   };
-  const others = new Set([
-    ...words.sourced,
-    ...scripts.filter((one) => languageOf(one) === "shell"),
-  ]);
-  const code = [text, ...[...others].map((one) => withoutComments(textOf(one), "shell"))].join(
-    "\n",
-  );
-  return { files, code };
+  const code = [text];
+  const shellCode = [text];
+  for (const one of new Set([...words.sourced, ...scripts])) {
+    const itsLanguage = words.sourced.has(one) ? "shell" : languageOf(one);
+    if (itsLanguage === undefined) continue;
+    const itsText = withoutComments(textOf(one), itsLanguage);
+    code.push(itsText);
+    if (itsLanguage === "shell") shellCode.push(itsText);
+  }
+  return { files, code: code.join("\n"), shellCode: shellCode.join("\n") };
 }
 
 /** Collects the words of a shell script that may be paths, with the known variables expanded. */
@@ -132,10 +146,7 @@ class ScriptWords {
 
   unresolved(): string[] {
     return [...this.inputs]
-      .filter(
-        (word) =>
-          word.includes(computed) && !this.outputs.has(word) && /^[^\s=:]*\.[a-z]\w*$/i.test(word),
-      )
+      .filter((word) => isUnwatchedPath(word) && !this.outputs.has(word))
       .map((word) => word.replaceAll(computed, "…").replaceAll(indexMark, "{index}"));
   }
 
@@ -167,6 +178,12 @@ class ScriptWords {
   }
 }
 
+/** Whether a word looks like a computed file name, or like a glob that contains the index. */
+function isUnwatchedPath(word: string): boolean {
+  if (word.includes(computed)) return /^[^\s=:]*\.[a-z]\w*$/i.test(word);
+  return word.includes(indexMark) && /^[^\s=:]*\*[^\s=:]*$/.test(word);
+}
+
 /** A glob that ends in a slash matches only folders. */
 const folderMark = (word: string): string => (wildcard.test(word) && word.endsWith("/") ? "/" : "");
 
@@ -188,4 +205,4 @@ function isIndexed(path: string): boolean {
 }
 
 const templateOf = (path: string) =>
-  readTemplate(path.replaceAll(/[{}]/g, "$&$&").replaceAll(indexMark, "{index}"));
+  readTemplate(templateText([path]).replaceAll(indexMark, "{index}"));

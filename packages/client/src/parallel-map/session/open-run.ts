@@ -95,13 +95,13 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   }
 }
 
-type SessionSetup = Omit<OwnedRun, "owner" | "isNew" | "sizeNotes">;
+type PlannedRun = Omit<OwnedRun, "owner" | "isNew" | "sizeNotes">;
 
 async function withPlan(
   map: MapOnDisk,
   packed: PackedMap,
   storedRun: StoredRun,
-): Promise<SessionSetup> {
+): Promise<PlannedRun> {
   let planned = await planRun(map, packed, storedRun);
   const { state, compared } = planned;
   if (compared.refusal !== undefined) throw compared.refusal;
@@ -129,7 +129,7 @@ async function withPlan(
   return { state, calls, storedRun: next, planned: ofPlan, kept, isInside, isSettled };
 }
 
-async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<SessionSetup> {
+async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<PlannedRun> {
   const state = await RunState.load(storedRun);
   let calls = await allCalls(state, state.lastWriteMs);
   if (copiesResults(map, storedRun, calls)) calls = await allCalls(state, -1);
