@@ -29,7 +29,6 @@ const pickled = ["0.h5", "1.pickle", "2.pickle"];
 
 /** What each side returns where the two differ on purpose. */
 const differences: Readonly<Record<string, readonly [acme: unknown, ours: unknown]>> = {
-  differs_attributes: ["2", expect.stringContaining("config is not supported")],
   differs_debug: [paths("double_payload/double", "0.h5", "1.h5"), list("2", "4")],
   differs_existing_folder: [list("2", "'refused'"), list("2", "2")],
   differs_lambda: ["'./out/<lambda>.h5'", "'./out/lambda.h5'"],

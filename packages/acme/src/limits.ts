@@ -11,6 +11,8 @@ export const commandLimits = Object.freeze({
   pythonJsonDepth: 250,
   /** The maximum number of combinations for `--grid`, which are held in memory. */
   gridCalls: 1_000_000,
+  /** The width of the rows in the summary of a run, if it is not printed to a terminal. */
+  summaryColumns: 120,
   /** How many failed calls and damaged files are listed. */
   failuresShown: 5,
   problemsShown: 20,

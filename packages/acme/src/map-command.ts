@@ -81,6 +81,10 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const pmap = isPython
     ? await pythonMap({ fn, inputs, mapOf }, { ...flags, inputs: given }, warn)
     : mapOf(fn, inputs);
+  const lists = flags.inputs.filter(({ isShared }) => !isShared);
+  if (lists.length > 1 && pmap.nInputs > 1 && !flags.grid && !flags.quiet) {
+    process.stderr.write("acme: the inputs are paired in order; --grid makes all combinations\n");
+  }
   const { resultShape } = flags;
   return compute(pmap, flags, {
     // Request one CPU per MPI rank of a program. An explicit CPU count in `perCall` overrides this.

@@ -6,8 +6,10 @@ import { basename } from "node:path";
 import {
   consolidate,
   describeRun,
+  previewRun,
   pythonText,
   type RunDescription,
+  type RunPreview,
   tidy,
   updateContainer,
   verify,
@@ -21,7 +23,8 @@ import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
-import { linesText, visible } from "./terminal-text.js";
+import { alignedRows } from "./results-rows.js";
+import { callText, linesText, visible } from "./terminal-text.js";
 
 /** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
 export async function resultsCommand(
@@ -44,17 +47,19 @@ export async function resultsCommand(
   await updateContainer(folder, { name });
   if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
   const tidied = tidies ? await tidy(folder, { name }) : undefined;
-  const run = await describeRun(folder, { name });
+  const preview = json ? undefined : await previewRun(folder, { name });
+  const run = preview?.run ?? (await describeRun(folder, { name }));
   if (tidied !== undefined) tell(tidiedText(tidied.removed, run));
   const checked = verifies ? await verify(folder, { name }) : undefined;
   const isWhole = checked?.ok ?? true;
   const exitCode = isWhole ? 0 : 1;
-  if (json) {
+  if (preview === undefined) {
     const { paths: _paths, ...facts } = run;
     const all = checked === undefined ? facts : { ...facts, verified: checked };
     return { lines: [JSON.stringify(all, null, 2)], exitCode };
   }
-  tell(runText(run, name));
+  const words = [folder, ...(name === undefined ? [] : ["--name", name])];
+  tell(runText(preview, words.map(shellQuote).join(" ")));
   if (checked !== undefined) {
     const { problems } = checked;
     const shown = problems.slice(0, commandLimits.problemsShown).map(({ text }) => `  ${text}\n`);
@@ -83,8 +88,13 @@ export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Pro
   return failed > 0 || missing || detached?.state === "died" ? 1 : 0;
 }
 
-/** Formats the summary of a run and its first failures. @param name - the value of `--name`, if any */
-function runText(run: RunDescription, name: string | undefined): string {
+/**
+ * Formats the summary of a run, with its first results and failures.
+ *
+ * @param words - the arguments that select the run in a command, as the user has typed them
+ */
+function runText(preview: RunPreview, words: string): string {
+  const { run } = preview;
   const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
     ["function", run.function],
@@ -103,13 +113,23 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
-  return (
-    linesText(rows) +
-    failuresText(run) +
-    warningsText(run) +
-    adviceText(run, name) +
-    lookText(run, name)
-  );
+  const hints = warningsText(run) + adviceText(run, words) + lookText(run, words);
+  return [linesText(rows), firstRowsText(preview), failuresText(run), hints]
+    .filter(Boolean)
+    .join("\n");
+}
+
+function firstRowsText(preview: RunPreview): string {
+  const { run, rows, resultColumns } = preview;
+  if (rows.length === 0 || resultColumns.length === 0) return "";
+  const width = process.stderr.columns || commandLimits.summaryColumns;
+  const { lines, hidden } = alignedRows(preview, rows, { width });
+  const more = [
+    ...(run.done > rows.length ? [counted(run.done - rows.length, "more result")] : []),
+    ...(hidden.length > 0 ? [counted(hidden.length, "more column")] : []),
+  ];
+  if (more.length > 0) lines.push(`… and ${more.join(", ")}: --table prints all`);
+  return `${lines.join("\n")}\n`;
 }
 
 const warningsText = ({ warnings, detached }: RunDescription): string =>
@@ -199,11 +219,11 @@ const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
 function timeRows(run: RunDescription): [string, string][] {
   const { totalSeconds, slowest, done, failed } = run;
   if (slowest === null) return [];
-  const { index, taskId = index, seconds } = slowest;
+  const { index, taskId, seconds } = slowest;
   const mean = secondsText(totalSeconds / (done + failed));
   return [
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
-    ["slowest", `call ${taskId}${givenText(run, index)}: ${secondsText(seconds)}`],
+    ["slowest", `${callText(index, taskId)}${givenText(run, index)}: ${secondsText(seconds)}`],
   ];
 }
 
@@ -234,31 +254,33 @@ function givenText({ inputs, fromPython }: RunDescription, index: number): strin
 
 function failuresText(run: RunDescription): string {
   const { failures, failuresFile } = run;
+  if (failures.length === 0) return "";
   const { failuresShown, errorChars } = commandLimits;
   const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
   const shown = [...alike].slice(0, failuresShown);
   const lines = shown.map(([error, group]) => {
-    const [{ index, taskId = index }] = group;
+    const [{ index, taskId }] = group;
     const times = group.length === 1 ? "" : ` (${group.length} times)`;
-    return `  call ${taskId}${givenText(run, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
+    return `  ${callText(index, taskId)}${givenText(run, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);
-  return lines.join("") + (more > 0 ? `  and ${more} more, see ${place}\n` : "");
+  const rest = more > 0 ? `  and ${more} more, see ${place}\n` : "";
+  return `failures:\n${lines.join("")}${rest}`;
 }
 
-const adviceText = (run: RunDescription, name?: string): string =>
+const adviceText = (run: RunDescription, words: string): string =>
   (run.advice === null ? "" : `${run.advice}\n`) +
   (run.detached?.cause === undefined ? "" : `${run.detached.state}: ${run.detached.cause}\n`) +
-  (isUnderWay(run) ? "" : apartText(run) + linksText(run) + goOnText(run, name));
+  (isUnderWay(run) ? "" : apartText(run, words) + linksText(run, words) + goOnText(run, words));
 
 const isUnderWay = ({ detached }: RunDescription): boolean =>
   detached?.state === "waiting" || detached?.state === "running";
 
-function linksText(run: RunDescription): string {
-  const { folder, holdsResults, lost, output, done, computedBy } = run;
+function linksText(run: RunDescription, words: string): string {
+  const { holdsResults, lost, output, done, computedBy } = run;
   if (output === "packed" && holdsResults === null && done > 0 && computedBy === null) {
-    return `the container is missing, perhaps for lack of room: ${commandText("acme")} resume ${folder} writes it\n`;
+    return `the container is missing, perhaps for lack of room: ${commandText("acme")} resume ${words} writes it\n`;
   }
   if (holdsResults !== false) return "";
   if (lost > 0) {
@@ -269,21 +291,21 @@ function linksText(run: RunDescription): string {
   }
   return (
     "the container links to the per-call files, which must stay next to it; to copy them into one " +
-    `file: ${commandText("acme")} results ${folder} --consolidate\n`
+    `file: ${commandText("acme")} results ${words} --consolidate\n`
   );
 }
 
-function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): string {
+function apartText({ notHdf5, fields, computedBy }: RunDescription, words: string): string {
   if (fields?.leftOut.length) {
     const lacking = namesText(fields.leftOut);
     return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
-  const how = computedBy === null ? `: ${commandText("acme")} results ${folder} --consolidate` : "";
+  const how = computedBy === null ? `: ${commandText("acme")} results ${words} --consolidate` : "";
   return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
 }
 
-function goOnText(run: RunDescription, name?: string): string {
+function goOnText(run: RunDescription, words: string): string {
   const { failed, missing, computedBy, detached, owner } = run;
   // Ignore `computedBy` for detached runs: a dead coordinator on another machine appears alive for a while.
   if (computedBy !== null && detached === null) {
@@ -291,20 +313,20 @@ function goOnText(run: RunDescription, name?: string): string {
   }
   if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
-  return `to resume: ${commandText("acme")} resume ${runWords(run, name)}\n`;
+  return `to resume: ${commandText("acme")} resume ${words}\n`;
 }
 
-/** The words that select the run in a command. */
-const runWords = ({ folder }: RunDescription, name?: string): string =>
-  [folder, ...(name === undefined ? [] : ["--name", name])].map(shellQuote).join(" ");
-
-function lookText(run: RunDescription, name?: string): string {
-  const [acme, words, [first]] = [commandText("acme"), runWords(run, name), run.failures];
+function lookText(run: RunDescription, words: string): string {
+  const acme = commandText("acme");
+  const [first] = run.failures;
   const id = first?.taskId ?? first?.index;
   const ofFailure = `to see why call ${id} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
   const ofResults = `for plots and a table: ${acme} results ${words} --report (or --sort COLUMN --head 5)\n`;
   return (first === undefined ? "" : ofFailure) + (run.done + run.failed === 0 ? "" : ofResults);
 }
 
-const percent = (part: number, all: number): string =>
-  all === 0 ? "" : ` (${Math.floor((100 * part) / all)} %)`;
+function percent(part: number, all: number): string {
+  if (all === 0) return "";
+  // Never round an incomplete run up to 100 %.
+  return ` (${Math.min(Math.round((100 * part) / all), part < all ? 99 : 100)} %)`;
+}

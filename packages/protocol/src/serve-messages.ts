@@ -61,6 +61,8 @@ export interface PickledMap {
   readonly pickled: PickledFunction;
   readonly count: number;
   readonly arguments: readonly MappedArgument[];
+  /** Whether one of several arguments was spread without a marker. The map then prints how it has spread them. */
+  readonly isGuessed?: boolean;
   /**
    * The fingerprints and references (by argument) in the format of version 0.3.0, if that version started
    * the run.

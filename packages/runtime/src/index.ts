@@ -2,7 +2,7 @@
 // `@acme/runtime/text` and `@acme/runtime/values`, file operations in `@acme/runtime/files`, and the
 // running task in `@acme/runtime/task`.
 export { type Deferred, deferred } from "./deferred.js";
-export { commandText, forgetTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
+export { commandText, setTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
 export { copyInKernel } from "./kernel-copy.js";
 export { type Logger, type LogRecord, lazyLogger, processLogger, recordLogger } from "./logger.js";
 export { leaveLostFolder } from "./lost-folder.js";

@@ -14,9 +14,12 @@ let startFolder = orElse(() => process.cwd(), undefined);
 /** The folder in which the user started this process; undefined if its messages are read elsewhere. */
 export const typedFolder = (): string | undefined => startFolder;
 
-/** Makes messages suggest commands that work in any folder. Used by processes that write only to a log. */
-export function forgetTypedFolder(): void {
-  startFolder = undefined;
+/**
+ * Sets the folder that paths in messages are relative to. A process that writes only to a log passes
+ * undefined, so that its messages suggest commands that work anywhere.
+ */
+export function setTypedFolder(folder: string | undefined): void {
+  startFolder = folder;
 }
 
 /**

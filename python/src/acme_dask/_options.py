@@ -85,8 +85,7 @@ def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
         name: value
         for section in _SECTIONS
         for name, value in _leaves(section, dask.config.get(section, {}))
-        if value != dask.config.get(name, None, config=defaults)
-        or _variable(name) in os.environ
+        if value != dask.config.get(name, None, config=defaults) or _variable(name) in os.environ
     }
     for name, value in scheduler_settings.items():
         if value is not None:

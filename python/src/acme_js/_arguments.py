@@ -123,6 +123,8 @@ class Calls:
         lists = {name: self._length(name, one) for name, one in given.items() if name not in marked}
         self.count = _marked_count(lengths, n) if lengths else self._acme_count(given, lists, n)
         spread = [name for name, length in lists.items() if length == self.count]
+        #: Whether one of several arguments is spread without a marker, for the user to check.
+        self.is_guessed = bool(spread) and len(given) > 1
         if lengths and spread:
             raise ValueError(
                 f"{spread[0]} has as many entries as there are calls: say with each({spread[0]}) "

@@ -112,9 +112,7 @@ class Connection:
                     return line
                 if line.get("protocol", PROTOCOL) != PROTOCOL:
                     raise AcmeError(f"acme {line['version']} does not match acme_js: reinstall it")
-                if line.get("event") == "progress":
-                    display.update(line)
-                elif line.get("event") == "bytes":
+                if line.get("event") == "bytes":
                     pieces.append(binascii.a2b_base64(line["base64"]))
                 elif "event" in line and on_event is not None:
                     on_event({**line, "pickle": b"".join(pieces)})
@@ -124,6 +122,16 @@ class Connection:
         with selectors.DefaultSelector() as selector:
             selector.register(self._answers, selectors.EVENT_READ)
             data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None
+        *lines, self._unread = (self._unread + (data or b"")).split(b"\n")
+        events = []
+        for line in lines:
+            # An interrupt may have lost a part of a line.
+            with contextlib.suppress(ValueError):
+                events.append(json.loads(line))
+        # Show progress first, so that the closing messages of a map come below its bar.
+        for event in events:
+            if event.get("event") == "progress":
+                display.update(event)
         while said := os.pread(self._messages.fileno(), READ_BYTES, self._shown_bytes):
             self._shown_bytes += len(said)
             display.say(self._decoder.decode(said))
@@ -131,13 +139,7 @@ class Connection:
             code = self._process.wait()
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
             raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
-        *lines, self._unread = (self._unread + (data or b"")).split(b"\n")
-        events = []
-        for line in lines:
-            # An interrupt may have lost a part of a line.
-            with contextlib.suppress(ValueError):
-                events.append(json.loads(line))
-        return events
+        return [event for event in events if event.get("event") != "progress"]
 
 
 def surroundings() -> list[Any]:

@@ -23,6 +23,17 @@ def in_notebook() -> bool:
     return hasattr(ipython and ipython.get_ipython(), "kernel")
 
 
+class ResultPaths(list[str | None]):
+    """The paths that ``compute()`` returns, which IPython summarizes instead of listing them."""
+
+    def _repr_pretty_(self, printer: Any, _is_cycle: bool) -> None:
+        printer.text(f"<list of {len(self)} result paths>" if len(self) > 1 else repr(self))
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # Pickle as a plain list, which can be loaded without this package.
+        return list, (list(self),)
+
+
 class Display:
     """Shows progress and messages. It creates no output until the first of them arrives."""
 
@@ -38,6 +49,7 @@ class Display:
         self._handle: Any = None
         self._start = self._last_line = time.monotonic()
         self._has_ended = False
+        self._has_final_line = False
         #: The latest progress event.
         self.progress: dict[str, Any] = {}
 
@@ -62,12 +74,16 @@ class Display:
 
     def update(self, progress: dict[str, Any]) -> None:
         before, self.progress = self.progress, progress
-        for key, title in ("dashboard", "dashboard: "), ("note", ""), ("firstFailure", "failed: "):
+        titles = {"note": "", "firstFailure": "failed: "}
+        if self._on_terminal:
+            titles = {"dashboard": "dashboard: ", **titles}
+        elif progress.get("dashboard"):
+            # The link works only with its token, which must stay out of files that others may read.
+            del titles["note"]
+        for key, title in titles.items():
             text = progress.get(key)
             if text and text != before.get(key) and self._shows_progress and not self._in_notebook:
-                # Others may read a log file, and must not get the token.
-                is_secret = key == "dashboard" and not self._on_terminal
-                self._write(f"acme: {title}{text.partition('?')[0] if is_secret else text}\n")
+                self._write(f"acme: {title}{text}\n")
         self._draw()
 
     def _draw(self) -> None:
@@ -75,12 +91,15 @@ class Display:
         if self._in_notebook:
             if has_progress or self._messages or self._warnings or self._status:
                 self._draw_in_notebook(has_progress)
-        elif has_progress and self._on_terminal:
+        elif has_progress and not self._has_final_line:
+            self._draw_as_text()
+
+    def _draw_as_text(self) -> None:
+        self._has_final_line = self._has_ended or self._share() == 1
+        if self._on_terminal:
             bar = "#" * int(self._share() * BAR_WIDTH)
-            self._write(f"|{bar:{BAR_WIDTH}}| {self._counts()}" + "\n" * self._has_ended)
-        elif has_progress and (
-            self._has_ended or time.monotonic() > self._last_line + LINE_SECONDS
-        ):
+            self._write(f"|{bar:{BAR_WIDTH}}| {self._counts()}" + "\n" * self._has_final_line)
+        elif self._has_final_line or time.monotonic() > self._last_line + LINE_SECONDS:
             self._last_line = time.monotonic()
             self._write(f"acme: {self._counts()}\n")
 

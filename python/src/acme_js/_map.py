@@ -9,12 +9,13 @@ import os
 import random
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import TYPE_CHECKING, Any
 
 from acme_js import _clusters, _pool
 from acme_js._arguments import Calls, Column, parameters_of
+from acme_js._config import Config, config_of
 from acme_js._connection import Connection, Event
-from acme_js._display import Display, in_notebook
+from acme_js._display import Display, ResultPaths, in_notebook
 from acme_js._errors import AcmeError, warn
 from acme_js._options import OF_ACME, OF_CODE, OF_DETACH, OURS, checked, for_node, refuse_unknown
 from acme_js._report import Report
@@ -59,6 +60,8 @@ class ParallelMap:
         self._values: list[Any] | None = None
         #: The options of the last computation, with its folder or seed, for ``debug()``.
         self._last_options: dict[str, Any] = {}
+        #: All options of the last computation, for ``config``.
+        self._used_options = self._options
         self._seed = _new_seed()
 
     def compute(self, debug: bool = False, **options: Any) -> Any:
@@ -83,7 +86,9 @@ class ParallelMap:
         if writes:
             answer = self._submit("compute", calls, options, for_node(options, calls))
             self.results_container = answer["container"]
-            return answer["computed"]
+            paths = answer["computed"]
+            is_summarized = isinstance(paths, list) and "IPython" in sys.modules
+            return ResultPaths(paths) if is_summarized else paths
         for_memory = {k: one for k, one in for_node(options, calls).items() if k not in _OF_FILES}
         # As in ACME, a function that takes `taskID` saves its own results.
         for_memory["output"] = "memory" if calls is self._calls else "none"
@@ -138,8 +143,9 @@ class ParallelMap:
         return self.run.results if self._values is None else self._values
 
     @property
-    def config(self) -> NoReturn:
-        raise AttributeError("ACME's config is not supported; its output_dir is pmap.run.folder")
+    def config(self) -> Config:
+        """The settings of the map or its last computation, under ACME's names. Read-only."""
+        return config_of(self.func, self.n_inputs, self.results_container, self._used_options)
 
     def table(self) -> Any:
         """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
@@ -232,6 +238,7 @@ class ParallelMap:
             kept = ("write_worker_results", "seed", *OF_CODE)
             self._last_options = {name: given[name] for name in kept if name in given}
             self._last_options["output_dir"] = place["folder"]
+            self._used_options = {**given, **self._last_options}
             try:
                 request = {"op": op, "map": pickled.request, "options": options}
                 answer = connection.ask(request, display, on_value)

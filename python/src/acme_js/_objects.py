@@ -67,6 +67,7 @@ class PickledMap:
             "imports": sorted(filter(_is_module_name, found.modules)),
             "count": calls.count,
             "arguments": describe_arguments(calls, self._references),
+            "isGuessed": calls.is_guessed,
             "pickled": self._pickled,
         }
         if searched := found.users_modules.search_imports(self.request["imports"]):

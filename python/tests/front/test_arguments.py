@@ -140,9 +140,14 @@ class Options(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "single_file and write_pickle contradict"):
             for_node({"single_file": True, "write_pickle": True})
 
+    def test_config_has_the_settings_and_is_read_only(self):
+        config = ParallelMap(same, [1, 2], output_dir="out", result_shape=(3, None)).config
+        self.assertEqual(config.output_dir, str(pathlib.Path("out").absolute()))
+        self.assertEqual((config.n_calls, config.result_shape, config.stacking_dim), (2, (3, 2), 1))
+        with self.assertRaisesRegex(AttributeError, "n_workers"):
+            config.n_workers = 4
+
     def test_what_only_acme_has_is_refused_by_name(self):
-        with self.assertRaisesRegex(AttributeError, "config is not supported.*run.folder"):
-            _ = ParallelMap(same, [1]).config
         for name, value in [("scheduler_options", {}), ("start_client", False)]:
             self.assertRaisesRegex(TypeError, name, acme_js.slurm_cluster_setup, **{name: value})
 

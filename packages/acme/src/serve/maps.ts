@@ -17,6 +17,7 @@ import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqu
 import type { PickledMap, ServeEvent, ServeRequest } from "@acme/protocol";
 import { shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "../limits.js";
+import { callText } from "../terminal-text.js";
 import type { Answers } from "./answers.js";
 
 type Request<Op> = ServeRequest & { readonly op: Op };
@@ -81,7 +82,11 @@ function withPositions(patterns: unknown, { arguments: all }: PickledMap): strin
 
 /** Runs a map and returns what `compute()` would. In-memory results are sent as events instead. */
 async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answers) {
-  const run: MapRun<unknown, Output> = pmap.run(options);
+  const run: MapRun<unknown, Output> = pmap.run({
+    ...options,
+    // Send the final counts at once, so that they are shown above the closing messages.
+    onProgress: ({ done, total }) => void (done === total && tell()),
+  });
   const hasBegun = () => run.dashboard !== undefined || run.report.done > 0;
   const tell = () => hasBegun() && answers.tell(progressOf(run));
   const timer = setInterval(tell, commandLimits.servedProgressMs);
@@ -105,7 +110,8 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
 function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
   const { total, done, failed, failures } = report;
   const [first] = failures;
-  const text = first && `call ${first.index}: ${first.error.name}: ${first.error.message}`;
+  const text =
+    first && `${callText(first.index, first.taskId)}: ${first.error.name}: ${first.error.message}`;
   return {
     event: "progress",
     total,

@@ -1,5 +1,6 @@
 // Implements `acme serve`: answers requests from stdin one at a time, until stdin closes or the parent
 // process dies. Messages for people go to stderr.
+
 import { createInterface } from "node:readline";
 import {
   currentClient,
@@ -10,6 +11,7 @@ import {
   variablesOfCalls,
 } from "@acme/client";
 import { ArgumentError, type ServeRequest } from "@acme/protocol";
+import { setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import { Answers } from "./answers.js";
@@ -77,7 +79,10 @@ class Session {
   }
 
   async #carryOut(request: ServeRequest | undefined, signal: AbortSignal): Promise<unknown> {
-    if (request?.cwd !== undefined) process.chdir(request.cwd);
+    if (request?.cwd !== undefined) {
+      process.chdir(request.cwd);
+      setTypedFolder(request.cwd);
+    }
     switch (request?.op) {
       case "place":
         await this.release();

@@ -88,6 +88,7 @@ export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
 export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export type { RunWait } from "./status/outlook.js";
+export { previewRun, type RunPreview } from "./status/preview-run.js";
 export { PythonReader } from "./status/python-reader.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";

@@ -193,7 +193,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
 
   /** @internal The map of a function and arguments that Python has pickled. */
   static fromPython(map: PickledMap): ParallelMap<readonly unknown[], unknown> {
-    return ParallelMap.#of(pickledFunction(map), () => labelledInputs(map.count, map.arguments));
+    const inputs = () => ({
+      ...labelledInputs(map.count, map.arguments),
+      isGuessed: map.isGuessed,
+    });
+    return ParallelMap.#of(pickledFunction(map), inputs);
   }
 
   static #of<A extends readonly unknown[], R>(

@@ -11,7 +11,7 @@ export interface OpenTable {
   readonly warnings: readonly string[];
 }
 
-/** @param calls - all calls of the run, if the caller already has them in memory */
+/** @param calls - the calls to include, by default all; pass them if the caller already has them in memory */
 export async function openTable(state: RunState, calls?: readonly CallState[]): Promise<OpenTable> {
   const { storedRun } = state;
   const inputs = await readInputFields(storedRun, state.count);

@@ -108,8 +108,7 @@ export class TableRows {
   /**
    * Reads all results once to find the columns.
    *
-   * @param calls - all calls of the run, if the caller has them in memory; most files are then read only
-   *   once
+   * @param calls - the calls to include, by default all. If they are given, most files are read only once.
    */
   static async survey(
     state: RunState,
@@ -209,7 +208,7 @@ export class TableRows {
   }
 
   async *#batches(): AsyncGenerator<CallState[]> {
-    const { count } = this.#state;
+    const count = this.#calls?.length ?? this.#state.count;
     for (let from = 0; from < count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, count - from);
       const positions = Array.from({ length }, (_, k) => from + k);

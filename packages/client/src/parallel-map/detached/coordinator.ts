@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
 import { isAcmeError } from "@acme/protocol";
 import { isOwned, type Ownership, recordLimits } from "@acme/runs";
-import { forgetTypedFolder } from "@acme/runtime";
+import { setTypedFolder } from "@acme/runtime";
 import { timeLimitWarning } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { dueEnd, endRun } from "../control/end-run.js";
@@ -71,7 +71,7 @@ class RunCoordinator {
   async coordinate(): Promise<void> {
     const run = this.#run;
     const { job } = this.#place;
-    forgetTypedFolder();
+    setTypedFolder(undefined);
     this.#watch();
     const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
     if (this.#isLeaving) await new Promise(() => {});

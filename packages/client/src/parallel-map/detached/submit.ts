@@ -24,7 +24,7 @@ import {
   type MapDefinition,
   storageRules,
 } from "../options/compute-options.js";
-import { existingText, howToFollow, inputsText, storedFunctionText } from "../report/advice.js";
+import { howToFollow, inputsText, keptText, storedFunctionText } from "../report/advice.js";
 import { runsAsStored } from "../rerun/stored-code.js";
 import { RunSession } from "../session/run-session.js";
 import {
@@ -102,17 +102,17 @@ export async function detachRun(
   const { request, jobs } = submitted;
   await startSupervisor(request);
   const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
-  say(`submitted ${calls}${placeText(submitted)}`);
+  say(`submitted ${calls}${placeText(submitted, folder.found)}`);
   for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) say(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }
 
-function placeText({ request: { inJob, host }, jobs }: Submitted): string {
+function placeText({ request: { inJob, host }, jobs }: Submitted, kept: number): string {
   const [first, second] = jobs;
   const names =
     second === undefined ? `job ${first?.name}` : `${jobs.length} jobs (${first?.name}, …)`;
-  const queued = first === undefined ? "" : ` as ${names}`;
+  const queued = (first === undefined ? "" : ` as ${names}`) + keptText(kept);
   if (!inJob)
     return `${queued}; a background process on ${host} coordinates the run, also after you log out`;
   return `${queued}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
@@ -127,10 +127,10 @@ function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSes
   ];
   return [
     ...folder.takeWarnings().map((text) => `WARNING: ${text}`),
-    ...folder.planLines,
+    ...(folder.planLines?.shown ?? []),
     ...(runsAsStored(fn) ? [storedFunctionText(fn, options.advice)] : []),
-    ...[note, inputsText(inputs.description)].filter((text): text is string => Boolean(text)),
-    ...(folder.found === 0 ? [] : [existingText(folder.found, inputs.count)]),
+    ...(note ? [note] : []),
+    ...(inputs.isGuessed ? [inputsText(inputs.description)] : []),
     ...notes.map((text) => `WARNING: ${text}`),
   ];
 }

@@ -117,6 +117,7 @@ class InputReader {
   readonly #shared: unknown[] = [];
   readonly #sources: ArgumentSource[] = [];
   readonly #notes: string[] = [];
+  #hasUnmarkedList = false;
 
   constructor(fn: AnyFunction, given: readonly unknown[], spreads: (value: unknown) => boolean) {
     const parameters = parametersOf(fn);
@@ -135,7 +136,8 @@ class InputReader {
     const { columns } = this;
     const layout = { ownCount: columns.length, arguments: this.#sources };
     const description = this.#notes.join(" · ");
-    return makeInputs({ count, layout, columns, shared: this.#shared, description });
+    const isGuessed = this.#hasUnmarkedList && this.#sources.length > 1;
+    return makeInputs({ count, layout, columns, shared: this.#shared, description, isGuessed });
   }
 
   /** Returns the distinct lengths of the columns that are not lazy. */
@@ -148,6 +150,7 @@ class InputReader {
     if (value instanceof Shared) return this.#broadcast(name, value.value);
     // Copy the list, since the user may change it between creating the map and computing it.
     if (spreads(value)) {
+      this.#hasUnmarkedList = true;
       const values = (value as unknown[] | TypedArray).slice();
       return { from: "own", at: this.#spread(name, { values }) };
     }
@@ -289,6 +292,8 @@ export interface Inputs {
   readonly shared: readonly unknown[];
   /** A summary for messages, such as `x: one per call (4) · y: same for all calls`. */
   readonly description: string;
+  /** Whether one of several arguments was spread only because it is a list, which the user should check. */
+  readonly isGuessed?: boolean | undefined;
   /** One column for each per-call argument. */
   readonly columns: readonly Column[];
   /** The variables captured by the mapped function and by functions among the arguments. */

@@ -136,7 +136,10 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly stopClient?: "auto" | boolean | undefined;
   /** Base seed (an integer below 2^32) for the per-call seeds of `getTaskContext()`. Default: random, and recorded. */
   readonly seed?: number | undefined;
-  /** How much to print. False: only warnings; true: also the calls' console output; default: progress and results. */
+  /**
+   * How much to print. False: only warnings. True: also the details of the log file, such as addresses, and
+   * the calls' console output. Default: progress and a summary.
+   */
   readonly verbose?: boolean | undefined;
   /**
    * Log file: a path, false, or true for `ACME_<function>_<time>.log`. Default: true if results are stored in files.

@@ -18,7 +18,7 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
     const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
     return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
   }
-  const text = JSON.stringify(folder);
+  const text = JSON.stringify(reader === "python" ? shortPath(folder) : folder);
   if (reader === "python") {
     const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
     return `to resume: the same map with output_dir=${text}, or open_run(${text}${which}).resume()`;
@@ -48,6 +48,7 @@ export function howToDebug(
   const ways = reader === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
+    // The terminal of a notebook or program may be in another folder.
     const folder = reader === "shell" ? asTyped(paths.folder) : shellQuote(paths.folder);
     const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
     ways.push(`${commandText("acme")} debug ${folder} ${id}${which}`);
@@ -59,7 +60,7 @@ export function howToDebug(
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {
     const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-    const run = `open_run(${JSON.stringify(folder)}${which})`;
+    const run = `open_run(${JSON.stringify(shortPath(folder))}${which})`;
     return [`now or later, ${run} has wait(), table(), results and cancel()`];
   }
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
@@ -109,8 +110,8 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 export function howToSee(folder: string, reader?: Reader, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-  const run = `open_run(${JSON.stringify(folder)}${which})`;
-  return `to see the results: .report() or .table() of the map, or of ${run}`;
+  const run = `open_run(${JSON.stringify(shortPath(folder))}${which})`;
+  return `to see the results: .results, .table() or .report() of the map, or of ${run}`;
 }
 
 /** Explains that the function stored with the run is used, regardless of later edits to its file. */
@@ -135,15 +136,16 @@ export function uncomparedText(results: number, reader?: Reader): string {
   );
 }
 
-/**
- * Quotes a path for the shell. It is made relative if it lies within the directory where the user typed the
- * command.
- */
-function asTyped(folder: string): string {
+/** Makes a path relative if it lies within the directory where the user typed the command. */
+export function shortPath(path: string): string {
   const from = typedFolder();
-  const near = from === undefined ? folder : relative(from, folder) || ".";
-  return shellQuote(near.startsWith("..") ? folder : near);
+  const near = from === undefined ? path : relative(from, path) || ".";
+  if (near.startsWith("..")) return path;
+  // Such a name would be taken for a flag, or for the home folder.
+  return /^[-~]/.test(near) ? `./${near}` : near;
 }
+
+const asTyped = (folder: string): string => shellQuote(shortPath(folder));
 
 /** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
 export function adviseReader<T>(error: T, reader: Reader): T {
@@ -158,16 +160,23 @@ export function adviseReader<T>(error: T, reader: Reader): T {
   return Object.assign(error as T & object, fields);
 }
 
-/** @param count - the total number of calls, or Infinity if it is unknown */
-export function existingText(results: number, count: number): string {
-  const some = Number.isFinite(count)
-    ? `${results} of ${counted(count, "result")}`
-    : counted(results, "result");
-  return `${some} already ${results === 1 ? "exists" : "exist"} from an earlier run`;
+/** Says what a session has computed and kept, and where the results are. */
+export function summaryText(
+  name: string,
+  { done, resumed }: { readonly done: number; readonly resumed: number },
+  path: string,
+): string {
+  const where = shortPath(path);
+  if (resumed > 0 && done === resumed) {
+    const all = done === 1 ? "the result already exists" : `all ${done} results already exist`;
+    return `${all} in ${where}`;
+  }
+  const computed = `computed ${counted(done - resumed, "call")} of ${name}`;
+  return `${computed}${keptText(resumed)}; results are in ${where}`;
 }
 
-export const allExistText = (results: number): string =>
-  results === 1 ? "the result already exists" : `all ${results} results already exist`;
+export const keptText = (results: number): string =>
+  results === 0 ? "" : `, kept ${counted(results, "earlier result")}`;
 
 /**
  * Shortens the stored description of the inputs for display. Fields of an unnamed argument lose their

@@ -40,7 +40,9 @@ test.each([
 ])("advises more memory, and never less, after %s", (error) => {
   const run = usagesOf({ 0: 0.1 });
   run.kills.failed(1, error);
-  expect(run.advice(options)).toMatch(/1 call killed for memory; next time --mem-per-call 4GB$/);
+  expect(run.advice(options)).toMatch(
+    /1 call that ran out of memory; next time --mem-per-call 4GB$/,
+  );
   expect(run.advice({ advice: "shell" })).toMatch(/next time raise --mem-per-call$/);
   // A resume with more memory has made the call.
   run.set(1, { ms: 60_000, peakBytes: 0.5e9 });

@@ -40,7 +40,7 @@ export class CallUsages extends UsageColumns {
       `median ${sizeText(peaks[(peaks.length - 1) >> 1] as number)}, `,
       `max ${sizeText(most)} (call ${this.peakBytes.indexOf(most)})`,
       requested === undefined ? "" : `, requested ${sizeText(requested)}`,
-      killed === 0 ? "" : `; not counting ${counted(killed, "call")} killed for memory`,
+      killed === 0 ? "" : `; not counting ${counted(killed, "call")} that ran out of memory`,
       size ? `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}` : "",
       killed > 0 && !size ? `; next time raise ${spell("memPerCall")}` : "",
       // Do not suggest fewer CPUs after a kill: calls would take longer, and at many sites get less memory.

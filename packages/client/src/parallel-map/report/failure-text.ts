@@ -92,13 +92,14 @@ const byIndex = (failures: readonly MapFailure[]): MapFailure[] =>
   failures.toSorted((a, b) => a.index - b.index);
 
 function describe(name: string, failure: MapFailure): string {
-  const { index, error, attempts, worker, host, jobId, logTail } = failure;
+  const { index, taskId = index, error, attempts, worker, host, jobId, logTail } = failure;
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
-  const place = worker === "" ? "" : `on ${host}, worker ${worker}`;
-  const facts = [tries, place, job].filter((fact) => fact !== "").join(", ");
+  const place = worker === "" ? "" : `on ${host}`;
+  const position = taskId === index ? "" : `at position ${index} of the inputs`;
+  const facts = [position, tries, place, job].filter((fact) => fact !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indented(indented(logTail.trimEnd()))}`;
-  const head = `call ${failure.taskId ?? index}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
+  const head = `call ${taskId}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indented(stackText(error))}${log}`;
 }
 

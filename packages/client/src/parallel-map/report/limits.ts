@@ -29,6 +29,8 @@ export const messageLimits = Object.freeze({
   barMs: 100,
   lineMs: 10_000,
   barColumnsMax: 100,
+  /** How long a map runs before it shows its dashboard link. A shorter one is over before anyone can look. */
+  dashboardAfterMs: 10_000,
   /** How long a prompt waits before it uses its default answer. */
   answerMs: 120_000,
 });

@@ -6,13 +6,14 @@ import { inspect } from "node:util";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type LinkReason, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { standardError } from "@acme/runtime";
+import { commandText, standardError } from "@acme/runtime";
 import { counted, type Reader } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { existingText, howToSee, inputsText, linksText } from "./advice.js";
+import { howToSee, inputsText, linksText, summaryText } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
+import { messageLimits } from "./limits.js";
 import type { LogFile, LogLevel } from "./log-file.js";
 import { ProgressBar } from "./progress-bar.js";
 import type { MapReport } from "./run-report.js";
@@ -22,6 +23,8 @@ interface RunStart {
   /** A description of where the calls run. */
   readonly where: string;
   readonly cluster?: Pick<Session, "address" | "dashboard"> | undefined;
+  /** Whether the workers are batch jobs. */
+  readonly inJobs?: boolean;
   /** Warnings about the options or inputs. */
   readonly notes: readonly string[];
   /** The number of results from earlier sessions. */
@@ -49,14 +52,16 @@ export class RunPrinter {
   readonly #name: string;
   readonly #report: MapReport;
   readonly #prints: boolean;
-  /** If false, only warnings and errors are printed. If true, the output of calls is printed too. */
+  /** If false, only warnings and errors are printed. If true, details and the output of calls are too. */
   readonly #verbose: boolean | undefined;
   readonly #reader: Reader;
-  /** The cluster's dashboard, set once calls are being sent. */
+  /** The cluster's dashboard. Undefined until calls are sent, and then null until it is worth showing. */
   dashboard: Session["dashboard"] | undefined;
   /** Receives messages whether or not they are printed. */
   log: LogFile | undefined;
   #bar: ProgressBar | undefined;
+  #dashboardTimer: NodeJS.Timeout | undefined;
+  #inJobs = false;
 
   /** @param how - `prints: false` suppresses ordinary messages, but not the response to a signal */
   constructor(
@@ -84,6 +89,18 @@ export class RunPrinter {
     if (!warnsPython && (!this.#prints || isQuiet)) return;
     this.#bar?.clear();
     tell(warnsPython ? `WARNING: ${text}` : text);
+  }
+
+  /** Writes to the log file, and prints only in verbose mode. */
+  detail(text: string): void {
+    if (this.#verbose === true) this.say(text);
+    else this.log?.line("INFO", text);
+  }
+
+  /** Advises which resources to request. That matters only if this session has run calls in batch jobs. */
+  resourceAdvice(text: string): void {
+    if (this.#inJobs) this.say(text);
+    else this.detail(text);
   }
 
   /** Warns that the results are probably wrong. As with input warnings, `--quiet` does not hide this. */
@@ -126,13 +143,17 @@ export class RunPrinter {
     else this.log?.line("ERROR", error.stack ?? error.message);
   }
 
-  begin({ count, description }: Inputs, { where, cluster, notes, known }: RunStart): void {
+  begin(inputs: Inputs, { where, cluster, inJobs = false, notes, known }: RunStart): void {
+    const { count, description, isGuessed } = inputs;
     const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
-    this.say(`${calls} of ${this.#name} on ${where}`);
-    if (cluster !== undefined) this.#sayDashboard(cluster);
-    const inputs = inputsText(description);
-    if (inputs !== "") this.say(inputs);
-    if (known > 0) this.say(existingText(known, count));
+    const start = `${calls} of ${this.#name} on ${where}`;
+    this.#inJobs = inJobs;
+    if (inJobs) this.say(start);
+    else this.detail(start);
+    if (cluster !== undefined) this.#introduceCluster(cluster);
+    const spread = inputsText(description);
+    if (isGuessed) this.say(spread);
+    else if (spread !== "") this.detail(spread);
     for (const note of notes) this.say(note, "WARNING");
     if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
   }
@@ -142,13 +163,19 @@ export class RunPrinter {
     return this.#prints && this.#verbose !== false && this.#reader !== "python";
   }
 
-  #sayDashboard({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
-    this.dashboard = dashboard;
+  #introduceCluster({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
+    this.detail(`scheduler: ${address}`);
+    this.dashboard = null;
     if (dashboard === null) return;
-    for (const line of dashboardLines(dashboard, address, false)) this.log?.line("INFO", line);
-    if (!this.#showsProgress) return;
-    const isSeen = standardError.isTTY;
-    for (const line of dashboardLines(dashboard, address, isSeen)) tell(line);
+    this.detail(`for the dashboard's link: ${commandText("acme")} status ${address}`);
+    const show = () => {
+      this.dashboard = dashboard;
+      // The link works only with its token, which must stay out of files that others may read.
+      if (!this.#showsProgress || !standardError.isTTY) return;
+      this.#bar?.clear();
+      for (const line of dashboardLines(dashboard, address, true)) tell(line);
+    };
+    this.#dashboardTimer = setTimeout(show, messageLimits.dashboardAfterMs).unref();
   }
 
   update(): void {
@@ -157,6 +184,7 @@ export class RunPrinter {
   }
 
   end(): void {
+    clearTimeout(this.#dashboardTimer);
     this.#bar?.end(this.#report.total);
     this.#bar = undefined;
   }
@@ -169,7 +197,7 @@ export class RunPrinter {
     const { container, paths, nameInFolder } = finished;
     const { done } = this.#report;
     this.log?.line("ANNOUNCE", this.#doneText(done));
-    this.say(`results are in ${container.path ?? paths.folder}`);
+    this.say(summaryText(this.#name, this.#report, container.path ?? paths.folder));
     this.#sayWhatIsApart(finished, reader);
     if (done > 0) this.say(howToSee(paths.folder, reader, nameInFolder));
   }

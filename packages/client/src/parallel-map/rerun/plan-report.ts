@@ -33,6 +33,8 @@ export interface PlanReport {
   readonly plan: UpdatePlan;
   /** The plan as text: the counts, then what is and is not checked. */
   readonly lines: readonly string[];
+  /** The same lines when the plan is carried out: those to print, and those for the log. */
+  readonly inUpdate: { readonly shown: readonly string[]; readonly details: readonly string[] };
 }
 
 /** @param run - supplies the ignore patterns */
@@ -44,6 +46,11 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
   const notWatched = notWatchedBy(map, compared, run);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
   const needs = spellingFor(map.options.advice)("needs");
+  const counts = planText(compared.plan);
+  const checked = `checked for changes: ${watched.join(", ")}`;
+  const unchecked = `not checked: ${notWatched.join(", ")} (declare more files with ${needs})`;
+  // If an update finds no change, the user may have changed something that is not checked.
+  const isUnchanged = added + outdated.size + removed + unfinished === 0;
   return {
     plan: {
       kept,
@@ -55,11 +62,10 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       watched,
       notWatched,
     },
-    lines: [
-      planText(compared.plan),
-      `checked for changes: ${watched.join(", ")}`,
-      `not checked: ${notWatched.join(", ")} (declare more files with ${needs})`,
-    ],
+    lines: [counts, checked, unchecked],
+    inUpdate: isUnchanged
+      ? { shown: [counts, unchecked], details: [checked] }
+      : { shown: [counts], details: [checked, unchecked] },
   };
 }
 

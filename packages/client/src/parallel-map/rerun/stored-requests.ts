@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { NoRunError, type StoredRun } from "@acme/runs";
 import { existsNow, removeFile } from "@acme/runtime/files";
+import type { Reader } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { earlierOptions } from "../options/earlier-options.js";
@@ -45,14 +46,14 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
 }
 
 /** Returns the resource advice for a run, based on the requests of its latest session. */
-export async function storedAdvice(usages: CallUsages, storedRun: StoredRun) {
+export async function storedAdvice(usages: CallUsages, storedRun: StoredRun, reader: Reader) {
   const requests = orElse(() => storedRequests(storedRun), undefined);
   // The recorded options may still contain an earlier session's single value for all calls.
   const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
   const options = {
     ...(await earlierOptions(storedRun.paths)),
     ...replaced,
-    advice: "shell",
+    advice: reader,
   } as const;
   return requestAdvice(usages, options, requests, storedRun.calls);
 }

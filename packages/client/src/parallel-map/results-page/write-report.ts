@@ -99,8 +99,9 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   const { name } = storedRun.run;
   const state = await RunState.load(storedRun);
   const calls = await state.calls();
-  const run = await describeCalls(state, calls);
   const opened = await openTable(state, calls);
+  const { isFromPython, columns } = opened.table;
+  const run = await describeCalls(state, calls, isFromPython ? "python" : "shell");
   const table = await readPageTable(opened);
   const causes = rowsByCause(table);
   const kept = fitting(table, rowsByPriority(table, causes));
@@ -118,7 +119,6 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   const hasRoom = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
   const hasMoved = table.fixed("call").some((call, at) => call !== at);
   // In Python's data frame, `call` is the position, and `task_id` the number.
-  const { isFromPython, columns } = opened.table;
   const numberName = hasMoved && isFromPython && !columns.includes("task_id") ? "task_id" : "call";
   const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
   return {
@@ -129,11 +129,13 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
     counts,
     totalSeconds: run.totalSeconds,
     warnings: [
-      ...new Set([cause ?? [], opened.warnings, lostText(run), earlierCodeText(run)].flat()),
+      ...new Set(
+        [cause ?? [], opened.warnings, lostText(run), earlierCodeText(run, isFromPython)].flat(),
+      ),
     ],
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
     notes: [
-      ...sampleNotes(table, kept),
+      ...sampleNotes(table, kept, isFromPython),
       ...table.notes,
       ...otherNotes(causes.length, arrays),
       ...(hasRoom ? [] : ["There are too many settings to average their repetitions."]),
@@ -164,10 +166,11 @@ function stateOf(run: RunDescription, { failed, missing }: ResultsPage["counts"]
 const lostText = ({ lost }: RunDescription): string[] =>
   lost === 0 ? [] : [`the container links to result files that are missing (${lost})`];
 
-function earlierCodeText({ ofEarlierCode, done }: RunDescription): string[] {
+function earlierCodeText({ ofEarlierCode, done }: RunDescription, isFromPython: boolean): string[] {
   if (ofEarlierCode === 0) return [];
+  const update = isFromPython ? "update=True" : "--update";
   return [
-    `an earlier version of the code made ${ofEarlierCode} of the ${done} results; --update computes them again`,
+    `an earlier version of the code made ${ofEarlierCode} of the ${done} results; ${update} computes them again`,
   ];
 }
 
@@ -176,7 +179,7 @@ function waitingText({ detached }: RunDescription): string | undefined {
   return text && [`waiting for ${text}`, advice ?? []].flat().join("; ");
 }
 
-function sampleNotes(table: PageTable, kept: readonly number[]): string[] {
+function sampleNotes(table: PageTable, kept: readonly number[], isFromPython: boolean): string[] {
   if (kept.length === table.count) return [];
   const status = table.fixed("status");
   const failed = status.filter((one) => one === "failed").length;
@@ -187,7 +190,7 @@ function sampleNotes(table: PageTable, kept: readonly number[]): string[] {
     `The table, the plots and the download have a sample of ${grouped(kept.length)} of ` +
       `${grouped(table.count)} calls. It includes ${failed === 0 ? "" : `${ofFailed} failed calls and `}` +
       "the lowest and highest values of each result, of time and of memory. " +
-      "acme results --table prints all rows.",
+      (isFromPython ? "table() returns all rows." : "acme results --table prints all rows."),
   ];
 }
 

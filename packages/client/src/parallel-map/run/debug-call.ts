@@ -65,7 +65,7 @@ export async function debugCall(
   refuseRun(storedRun);
   const { tell } = options;
   tell(
-    `WARNING: call ${id} runs again and may overwrite its own output files; no result is stored`,
+    `call ${id} runs again and stores no result; if it writes files itself, it may overwrite them`,
   );
   const run = await restoreHere(storedRun, tell);
   const row = run.inputs.row(position);

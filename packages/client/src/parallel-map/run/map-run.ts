@@ -30,7 +30,6 @@ import {
 } from "../options/compute-options.js";
 import {
   adviseReader,
-  allExistText,
   howToDebug,
   howToGoOn,
   howToSee,
@@ -134,7 +133,7 @@ export class MapRun<R, O extends Output = "files">
     return this.#session?.container.path;
   }
 
-  /** @internal The cluster's dashboard, once the cluster has started. */
+  /** @internal The cluster's dashboard, once the map has run long enough to show it. */
   get dashboard(): RunPrinter["dashboard"] {
     return this.#printer.dashboard;
   }
@@ -234,6 +233,7 @@ export class MapRun<R, O extends Output = "files">
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
       unhandle?.();
+      this.#printer.end();
       await this.#printer.log?.written();
     }
     // The process is about to exit. Never resolve, so that the caller does not continue as if the map had
@@ -260,7 +260,7 @@ export class MapRun<R, O extends Output = "files">
     try {
       this.#introduce(logfile);
       const known = this.#session?.found ?? 0;
-      if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
+      if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls);
       if (withoutPython !== undefined) throw withoutPython.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.say(storedFunctionText(fn, options.advice));
@@ -335,7 +335,9 @@ export class MapRun<R, O extends Output = "files">
     this.#showWarnings();
     const habits = this.#session?.habits ?? batchHabitWarnings(this.#definition);
     for (const text of habits) this.#printer.warnOfResults(text);
-    for (const line of this.#session?.planLines ?? []) this.#printer.say(line);
+    const { shown = [], details = [] } = this.#session?.planLines ?? {};
+    for (const line of shown) this.#printer.say(line);
+    for (const line of details) this.#printer.detail(line);
     if (inputs.isLazy && known > 0) {
       this.#printer.say(uncomparedText(known, options.advice), "WARNING");
     }
@@ -346,7 +348,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
-  async #handOut(calls: CallDispatcher, known: number): Promise<void> {
+  async #handOut(calls: CallDispatcher): Promise<void> {
     if (this.#definition.inputs.count === 0) {
       this.#printer.say("there are no calls to make: an input list is empty");
       this.#report.end("complete");
@@ -354,7 +356,6 @@ export class MapRun<R, O extends Output = "files">
     }
     await this.#session?.accept();
     this.#report.begin();
-    this.#printer.say(allExistText(known));
     let unfinished: Unfinished;
     try {
       calls.handOut();
@@ -388,8 +389,8 @@ export class MapRun<R, O extends Output = "files">
         ...commandNotes(fn, inputs.count),
       ];
       await coordinator?.onBegin(client.session.dashboard);
-      const where = `${origin} (${scheduler})`;
-      this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
+      const inJobs = handle?.batchJobs !== undefined;
+      this.#printer.begin(inputs, { where: origin, cluster: client.session, inJobs, notes, known });
       await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);
     });
   }
@@ -442,7 +443,7 @@ export class MapRun<R, O extends Output = "files">
 
   #conclude(unfinished: Unfinished): void {
     const advice = this.#calls?.advice;
-    if (advice !== undefined) this.#printer.say(advice);
+    if (advice !== undefined) this.#printer.resourceAdvice(advice);
     if (this.#session !== undefined) this.#printer.links(this.#session);
     this.#showWarnings();
     if (this.#report.failed > 0) {

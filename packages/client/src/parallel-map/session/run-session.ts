@@ -42,7 +42,7 @@ import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
-import { planReport } from "../rerun/plan-report.js";
+import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
 import { type AcceptedPlan, acceptRun } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
@@ -199,11 +199,11 @@ export class RunSession {
   }
 
   /** The plan as text, if an update or redo was requested. */
-  get planLines(): readonly string[] {
+  get planLines(): PlanReport["inUpdate"] | undefined {
     const { map, run } = this.#setup;
     const { update, redo } = map.options.resume ?? {};
-    if (!run.planned || !(update || redo)) return [];
-    return planReport(map, run.planned.compared, run.storedRun.run).lines;
+    if (!run.planned || !(update || redo)) return undefined;
+    return planReport(map, run.planned.compared, run.storedRun.run).inUpdate;
   }
 
   /** Returns the warnings about results, files and resources that have not been shown yet. */

@@ -22,6 +22,7 @@ import {
   type WhichRun,
   warningsOf,
 } from "@acme/runs";
+import type { Reader } from "@acme/runtime/text";
 import { CallUsages } from "../report/call-usages.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { otherAuthorOf } from "./run-author.js";
@@ -121,6 +122,7 @@ export async function describeRun(
 export async function describeCalls(
   state: RunState,
   all: readonly CallState[],
+  reader: Reader = "shell",
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
@@ -164,7 +166,7 @@ export async function describeCalls(
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
-    advice: (await storedAdvice(usages, storedRun)) ?? null,
+    advice: (await storedAdvice(usages, storedRun, reader)) ?? null,
     bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),

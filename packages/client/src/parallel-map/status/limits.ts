@@ -16,3 +16,10 @@ export const runListLimits = Object.freeze({
   /** The number of run folders read concurrently. */
   readAtOnce: 8,
 });
+
+export const previewLimits = Object.freeze({
+  /** How many results the summary of a run shows. */
+  rows: 5,
+  /** The size of the largest result that is read for it. */
+  resultBytes: 100e6,
+});
