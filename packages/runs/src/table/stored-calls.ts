@@ -30,22 +30,30 @@ export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, 
 /**
  * Reads the named arrays of a finished call.
  *
+ * @param content - the bytes of its file, if they have been read already
  * @throws Error if its file is missing or damaged, or the container has been replaced
  */
 export async function arraysOf(
   state: RunState,
   { id, at, result }: CallState,
   names: readonly string[],
+  content?: Buffer,
 ): Promise<Map<string, NDArray>> {
   const stored = result as StoredResult;
   const held = stored.place === "container" ? await state.held() : undefined;
-  const arrays = await (held ? held.arraysAt(at as number, names) : arraysInFile(stored, names));
+  const arrays = await (held
+    ? held.arraysAt(at as number, names)
+    : arraysInFile(stored, names, content));
   if (arrays.size === names.length) return arrays;
   throw new Error(`the result of call ${id} is damaged`);
 }
 
-async function arraysInFile({ folder, written }: StoredResult, names: readonly string[]) {
-  const file = storedFile(folder, written);
+async function arraysInFile(
+  { folder, written }: StoredResult,
+  names: readonly string[],
+  content?: Buffer,
+) {
+  const file = { ...storedFile(folder, written), content };
   const { path } = file;
   const summary = await inspectStored(file, names);
   const arrays = new Map<string, NDArray>();

@@ -13,6 +13,7 @@ import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { namesWithExtras } from "./column-names.js";
 import { cellOf, type InputFields } from "./input-columns.js";
+import { prefetch } from "./prefetch.js";
 import {
   exactValue,
   hasNoCell,
@@ -76,6 +77,8 @@ const isSmall = (value: unknown): boolean =>
     ? value.length <= resultLimits.keptChars
     : value === null || scalarOf(value) !== undefined;
 
+const isObject = ({ written }: StoredResult): boolean => written.shapes === undefined;
+
 type Places = ReadonlyMap<string, number>;
 
 export class TableRows {
@@ -119,10 +122,14 @@ export class TableRows {
     const inputs = new Survey();
     const results = new Survey();
     for await (const batch of table.#batches()) {
+      const contents = await prefetch(
+        batch.flatMap(({ result }) => (result && isObject(result) ? result : [])),
+      );
       for (const { at, result } of batch) {
         for (const { path, isExtra } of inputsAt(at as number))
           inputs.note(path, isExtra ? "extra" : "regular");
-        if (result !== undefined) table.#noteResult(at as number, result, results);
+        if (result !== undefined)
+          table.#noteResult(at as number, result, results, contents.get(result));
       }
     }
     const given = [...inputs.seen.values()].map(({ path }) => path);
@@ -148,14 +155,14 @@ export class TableRows {
     return table;
   }
 
-  #noteResult(at: number, result: StoredResult, survey: Survey): void {
+  #noteResult(at: number, result: StoredResult, survey: Survey, content?: Buffer): void {
     const shapes = arrayShapes(result.written);
     for (const [name, output, element] of outputColumns(result.written)) {
       const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
       survey.note([name], isSingle ? "scalar" : "array", "regular");
     }
     try {
-      const fields = this.#objectFields(result);
+      const fields = this.#objectFields(result, content);
       if (this.#calls !== undefined) this.#keep(at, fields);
       for (const field of fields) {
         const { path, value, isExtra, isUnshown } = field;
@@ -186,8 +193,8 @@ export class TableRows {
     return kept?.some(isNeeded) ? undefined : kept?.filter((one) => "value" in one);
   }
 
-  #objectFields({ folder, written }: StoredResult): TableField[] {
-    return objectFiles(folder, written).flatMap((file) => resultFields(readFields(file)));
+  #objectFields({ folder, written }: StoredResult, content?: Buffer): TableField[] {
+    return objectFiles(folder, written, content).flatMap((file) => resultFields(readFields(file)));
   }
 
   get isFromPython(): boolean {
@@ -228,12 +235,20 @@ export class TableRows {
   async *read({ isExact = false } = {}): AsyncGenerator<unknown[][]> {
     for await (const batch of this.#batches()) {
       const rows: unknown[][] = [];
-      for (const call of batch) rows.push(await this.#rowOf(call, isExact));
+      const contents = await prefetch(batch.flatMap((call) => this.#resultToRead(call) ?? []));
+      for (const call of batch) {
+        rows.push(await this.#rowOf(call, isExact, call.result && contents.get(call.result)));
+      }
       yield rows;
     }
   }
 
-  async #rowOf(call: CallState, isExact: boolean): Promise<unknown[]> {
+  /** Returns a call's result if its row is likely to need the file. */
+  #resultToRead({ at, result }: CallState): StoredResult | undefined {
+    return this.#results.size > 0 && !this.#kept.has(at as number) ? result : undefined;
+  }
+
+  async #rowOf(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
     const { at, id, failure, result, broken } = call;
     const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(
       isExact ? undefined : null,
@@ -267,8 +282,8 @@ export class TableRows {
       );
     }
     try {
-      const ofArrays = await this.#arrayFields(call, result.written);
-      const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result);
+      const ofArrays = await this.#arrayFields(call, result.written, content);
+      const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result, content);
       const fields = [...ofArrays, ...ofObjects];
       const shown = fields.filter((field) => !hasNoCell(field));
       // A call that has returned None has no fields.
@@ -290,11 +305,15 @@ export class TableRows {
     }
   }
 
-  async #arrayFields(call: CallState, result: WrittenResult): Promise<TableField[]> {
+  async #arrayFields(
+    call: CallState,
+    result: WrittenResult,
+    content?: Buffer,
+  ): Promise<TableField[]> {
     const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
     if (columns.length === 0) return [];
     const outputs = new Set(columns.map(([, output]) => output));
-    const arrays = await arraysOf(this.#state, call, [...outputs]);
+    const arrays = await arraysOf(this.#state, call, [...outputs], content);
     return columns.map(([name, output, element]) => {
       const whole = arrays.get(output) as NDArray;
       if (element === undefined) {
