@@ -83,7 +83,7 @@ def f(x, scale):
       expect(log).toMatch(/^ZeroDivisionError: .*return 1 \/ x/ms);
       const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
       expect([again.exitCode, again.stdout]).toEqual([1, last]);
-      expect(again.stderr).toMatch(/^acme: WARNING: call 0 runs again and may overwrite its own/);
+      expect(again.stderr).toMatch(/^acme: call 0 runs again .* it may overwrite them/);
       expect(again.stderr).toMatch(/^Traceback .*:\n {2}File ".*model.py", line 12, in f$/m);
       expect(stampsIn("py")).toEqual(before);
     },

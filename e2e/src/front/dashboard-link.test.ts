@@ -31,25 +31,27 @@ itInSoak("a local cluster has one, and whoever connects knows the link", async (
   expect(byAddress.dashboardLink).toBe(link);
 });
 
-it("a map prints the link where somebody reads it, and nowhere else", async (context) => {
+it("a map prints the link on a terminal, if it lasts long enough", {
+  timeout: 90_000,
+}, async (context) => {
   await needTerminal(context);
   const cwd = temporaryFolder();
   const program = join(cwd, "program.mjs");
-  const map = async (options: string, env = {}) => {
+  const map = async (options: string, env = {}, ms = 0) => {
     writeFileSync(
       program,
       `import { ParallelMap } from ${JSON.stringify(import.meta.resolve("@acme/client"))};
-const pmap = new ParallelMap((x) => x, [1, 2]);
+const pmap = new ParallelMap((ms) => new Promise((done) => setTimeout(done, ms)), [${ms}]);
 await pmap.compute({ output: "memory", nWorkers: 1, ${options} });`,
     );
     return inTerminal(`${process.execPath} ${program}`, { columns: 120, cwd, env });
   };
   const ssh = { SSH_CONNECTION: "10.0.0.1 50000 10.0.0.2 22" };
-  const { text } = await map("", ssh);
-  const [, port] =
-    /\r\nacme: dashboard: http:.*:(\d+)\/status\?token=[\w-]{43}\r\n/.exec(text) ?? [];
+  const { text } = await map("", ssh, 11_000);
+  const [, port] = /acme: dashboard: http:.*:(\d+)\/status\?token=[\w-]{43}\r\n/.exec(text) ?? [];
   expect(text).toContain(
     `\r\nacme: to open it on your own computer, run there: ssh -L ${port}:127.0.0.1:${port} `,
   );
+  expect((await map("", ssh)).text).not.toMatch(/dashboard|ssh/);
   expect((await map("progress: false")).text).toBe("");
 });

@@ -68,7 +68,10 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   expect((await acme("status", "out")).stderr).toMatch(/out is a run folder, .* results out$/);
   const results = await acme("results", "out", "--paths");
   expect(results.stderr).toMatch(
-    / {2}call 2 \(x: 2\): RangeError: no twos\nto resume: .*acme\.js resume /,
+    /failures:\n {2}call 2 \(x: 2\): RangeError: no twos\n\nto resume: .*acme\.js resume out\n/,
+  );
+  expect(results.stderr).toMatch(
+    /\ncall +x +result_0 +seconds\n +0 +0 +0 .*\n +1 +1 +1 .*\n +3 +3 +3 /,
   );
   expect(results.stdout.split("\n")).toHaveLength(3);
   writeFileSync(join(cwd, "analysis.ts"), analysis.replace("x === 2", "x === 1000"));

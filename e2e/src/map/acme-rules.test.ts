@@ -275,7 +275,7 @@ const chatty = (x: number) => {
 };
 
 test.each([
-  [undefined, { names: true, bar: true, calls: false }],
+  [undefined, { names: false, bar: true, calls: false }],
   [true, { names: true, bar: true, calls: true }],
   [false, { names: false, bar: false, calls: false }],
 ])("verbose %j prints what it should", async (verbose, shown) => {

@@ -90,8 +90,7 @@ itInSoak("a run that is gone on with says what is there, and its bar begins ther
   expect(screen.find((line) => line.includes("|#"))).toMatch(/^ 100%\|#+\| 6\/6 \[/);
   const again = await mapIn(folder, 'outputDir: "out"');
   expect(again.screen.filter((line) => line.startsWith("acme:"))).toEqual([
-    "acme: all 6 results already exist",
-    `acme: results are in ${join(folder, "out", "f.h5")}`,
+    "acme: all 6 results already exist in out/f.h5",
     expect.stringMatching(/^acme: to see the results: .* results out --report /),
   ]);
 });

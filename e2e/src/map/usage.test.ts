@@ -45,9 +45,10 @@ it.each(
   });
   const rows = await acme.table(folder);
   expect(rows).toMatchObject([usage(300), usage(50)]);
-  expect(stderr).toMatch(/max \d+ MB \(call 0\); next time --mem-per-call [4-9]00MB/);
-  if (processes === 1) expect(stderr).toMatch(/sat idle: --cpus-per-call 1/);
-  const { container } = await acme.describe(folder);
+  expect(stderr).not.toContain("memory");
+  const { advice, container } = await acme.describe(folder);
+  expect(advice).toMatch(/max \d+ MB \(call 0\); next time --mem-per-call [4-9]00MB/);
+  if (processes === 1) expect(advice).toMatch(/sat idle: --cpus-per-call 1/);
   const dumped = await execa("h5dump", ["-m", "%.0f", "-d", "usage/peak_bytes", `${container}`]);
   expect(dumped.stdout).toContain(`(1): ${rows[1]?.peak_bytes}`);
 });
@@ -58,22 +59,12 @@ itInSoak("gives a JavaScript function the CPU time of its thread, and says so", 
     await new Promise((resolve) => setTimeout(resolve, 1000));
   };`;
   writeFileSync(join(acme.cwd, "work.mjs"), source);
-  const { stderr } = await acme.run(
-    "map",
-    "work.mjs",
-    "-i",
-    "1,0",
-    "--local",
-    "-w",
-    "1",
-    "-o",
-    "js",
-  );
+  await acme.run("map", "work.mjs", "-i", "1,0", "--local", "-w", "1", "-o", "js");
   expect(await acme.table("js")).toMatchObject([
     { cpu_seconds: between(0.15, 10), peak_bytes: between(2e7, 3e8) },
     { cpu_seconds: between(0, 0.05) },
   ]);
-  expect(stderr).toContain("memory (of the worker process");
+  expect((await acme.describe("js")).advice).toContain("memory (of the worker process");
 });
 
 itInSoak("counts the child processes of a function in its estimate", async () => {

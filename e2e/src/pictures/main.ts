@@ -62,25 +62,26 @@ async function dashboard(): Promise<void> {
   }
 }
 
-const sweep = `import math
+const sweep = `import math, random
 
-def train(lr, depth):
+def train(lr, depth, seed):
     if lr * depth > 0.7:
         raise FloatingPointError(f"the loss diverged at step {round(100 / lr)}")
-    return {"loss": 0.2 + (math.log10(lr) + 2) ** 2 / 2 + abs(depth - 6) / 8}
+    noise = random.Random(f"{lr} {depth} {seed}").gauss(0, 0.05)
+    return {"loss": 0.2 + noise + (math.log10(lr) + 2) ** 2 / 2 + abs(depth - 6) / 8}
 `;
 
 async function report(): Promise<void> {
   const acme = new AcmeCommand(cwd, env);
   writeFileSync(join(cwd, "sweep.py"), sweep);
   const inputs = ["--grid", "-i", "lr=0.001,0.003,0.01,0.03,0.1,0.3", "-i", "depth=2:12:2"];
-  await acme.run("map", "sweep.py#train", ...inputs, "-o", "sweep", "--local");
+  await acme.run("map", "sweep.py#train", ...inputs, "-i", "seed=0:5", "-o", "sweep", "--local");
   const { stdout: file } = await acme.run("results", "sweep", "--report");
   // The picture is not to show where it was made.
   writeFileSync(file, readFileSync(file, "utf8").replaceAll(cwd, "/data/ada"));
   const browser = await startBrowser();
   try {
-    const page = await browser.newPage({ viewport: { width: 820, height: 790 } });
+    const page = await browser.newPage({ viewport: { width: 820, height: 900 } });
     await page.goto(pathToFileURL(file).href);
     await page.locator(".usage svg").last().waitFor();
     await page.screenshot({ path: join(images, "report.png") });

@@ -168,7 +168,7 @@ describe("the wheel", { timeout: installingMs }, () => {
       renameSync(gone, `${gone}-gone`);
       onTestFinished(() => renameSync(`${gone}-gone`, gone));
       const resumed = await acme[second](["resume", "out"]);
-      expect(resumed.stderr).toContain("2 of 3 results already exist");
+      expect(resumed.stderr).toContain("kept 2 from before");
       expect(resumed.exitCode).toBe(0);
       const { stdout } = await acme[second](["results", "out", "--table"]);
       expect(stdout).toMatch(/^0,1,2,done.*\n1,2,4,done.*\n2,3,6,done/m);

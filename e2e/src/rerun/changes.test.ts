@@ -48,7 +48,7 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
     ...mapOf("c.dat,b.dat,a.dat", "--update", "--paths"),
   );
   expect(stderr).toMatch(
-    /1 kept, 1 new, 1 outdated \(b\.dat changed\)\n.*checked for changes: arguments/,
+    /1 kept, 1 new, 1 outdated \(b\.dat changed\)\n.*computed 2 calls of sh, kept 1 from before; /s,
   );
   expect(stdout.split("\n")).toEqual(
     [2, 1, 0].map((id) => project.path(`out/sh_payload/sh_${id}.h5`)),
@@ -195,7 +195,7 @@ itInSoak("a function's run follows its project when that is copied or renamed", 
   project.cwd = join(project.root, "copy");
   cpSync(original, project.cwd, { recursive: true });
   project.write({ "b.dat": "5", "../study/b.dat": "9" });
-  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results already exists");
+  expect(await project.succeeds("resume", "out")).toContain("kept 1 from before");
   expect(await resultsOf(project, "read")).toEqual([2, 10]);
   project.cwd = project.root;
   renameSync(original, project.path("renamed"));

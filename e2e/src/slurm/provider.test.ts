@@ -22,7 +22,7 @@ it("runs on jobs of SLURM where it is, and leaves none", async () => {
   const { stdout, stderr, exitCode } = await runUserProgram(farm, "ParallelMap", map(options));
   expect([exitCode, stdout]).toEqual([0, '["job"]']);
   expect(stderr).toContain("<acme> asking for 2 workers in 16GBS: 1 core, 477 MiB each");
-  expect(stderr).toContain("calls of where on SLURM jobs (tls://");
+  expect(stderr).toContain("calls of where on SLURM jobs\n");
   expect(await queued(farm)).toEqual([]);
   const clusters = readdirSync(join(farm.env.ACME_HOME as string, "clusters"));
   expect(clusters.filter((name) => name.startsWith("jobqueue"))).toEqual([]);
@@ -41,7 +41,7 @@ it("runs on this machine where SLURM does not answer, or is not", async () => {
   const silent = await runUserProgram(farm, "ParallelMap", map(""), away);
   expect(silent.stdout).toBe('["here"]');
   expect(silent.stderr).toMatch(/it does not answer \(.+\): using this machine/);
-  expect(silent.stderr).toContain("on this machine (tls://127.0.0.1:");
+  expect(silent.stderr).not.toContain("on SLURM jobs");
   const none = { PATH: join(farm.shared, "no-commands") };
   const without = await runUserProgram(farm, "ParallelMap", map(""), none);
   expect(without.stdout).toBe('["here"]');

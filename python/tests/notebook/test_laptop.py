@@ -26,6 +26,8 @@ class Showing(KernelTest):
         self.cell(FAILING)
         cell = self.start("ParallelMap(invert, [0, 1, 2], output_dir='out', n_workers=1).compute()")
         cell.showing("1/3 done, 1 failed")
+        self.assertNotIn("token=", str(cell.frames[0]))
+        cell.showing(">dashboard</a>", "text/html")
         page = cell.frames[-1]["text/html"]
         self.assertIn("call 0: ValueError: &lt;img src=x&gt; &amp; &lt;b&gt;zero", page)
         link = unescape(re.search(r'<a href="(http://127\.0\.0\.1:[^"]+)"', page)[1])
@@ -43,6 +45,27 @@ class Showing(KernelTest):
         self.assertRegex(
             cell.traceback, r"^.*line 1, .*\n +ParallelMap\(invert.*\nMapError: 1 of 3"
         )
+
+    def test_a_cell_that_ends_with_compute_shows_a_summary(self):
+        cell = self.cell("ParallelMap(abs, [1, 2, 3], output_dir='out', local=True).compute()")
+        self.assertEqual(cell.result, "<list of 3 result paths>")
+        self.assertEqual(
+            cell.shown.splitlines()[1:],
+            [
+                "computed 3 calls of abs; results are in out/abs.h5",
+                "to see the results: .results, .table() or .report() of the map, "
+                'or of open_run("out")',
+            ],
+        )
+        self.assertEqual(self.value("[path[-4:] for path in _]"), ["0.h5", "1.h5", "2.h5"])
+
+    def test_a_failure_has_number_and_position_where_they_differ(self):
+        self.cell("def invert(x): return 1 / x")
+        self.cell("ParallelMap(invert, [1, 2], output_dir='out').compute()")
+        update = "ParallelMap(invert, [0, 1, 2], output_dir='out').compute(update=True)"
+        cell = self.cell(update, "MapError")
+        self.assertIn("call 2 at position 0: ZeroDivisionError", cell.shown)
+        self.assertRegex(cell.error, r"(?s)call 2, invert\(0\) at position 0 .*pmap.debug\(0\)")
 
     def test_the_debugger_finds_the_variables_of_a_failed_call(self):
         self.cell(FAILING)
@@ -67,7 +90,7 @@ class Showing(KernelTest):
             os.close(theirs)
             text = b""
             try:
-                while b"2/4 done" not in text:
+                while b"2/4 done" not in text or b"token=" not in text:
                     text += os.read(ours, 4096)
             finally:
                 self.let_calls_end()
@@ -110,7 +133,7 @@ class Interrupting(KernelTest):
         self.manager.interrupt_kernel()
         time.sleep(0.02)
         self.interrupt(cell)
-        again = self.start(HELD).showing("already exist").showing("2/4 done")
+        again = self.start(HELD).showing("2/4 done")
         self.assertIn("2/4 done", self.interrupt(again).shown)
         # The interrupted call must not hold the only worker.
         other = "ParallelMap(abs, [-1, -2], write_worker_results=False).compute()"

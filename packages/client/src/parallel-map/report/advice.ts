@@ -176,7 +176,7 @@ export function summaryText(
 }
 
 export const keptText = (results: number): string =>
-  results === 0 ? "" : `, kept ${counted(results, "earlier result")}`;
+  results === 0 ? "" : `, kept ${results} from before`;
 
 /**
  * Shortens the stored description of the inputs for display. Fields of an unnamed argument lose their
