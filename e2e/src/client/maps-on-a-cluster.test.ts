@@ -73,7 +73,7 @@ test("failures are told after the others are done, whose files stay", async () =
   expect(failed).toBeInstanceOf(MapError);
   const { message, failures, failedIndexes, resultsContainer } = failed as MapError;
   expect(message).toContain("3 of 6 calls of picky failed");
-  expect(message).toMatch(/call 1, picky\(1\) on .*, worker .*:\n {2}RangeError: odd: 1\n {6}at /);
+  expect(message).toMatch(/call 1, picky\(1\) on .*:\n {2}RangeError: odd: 1\n {6}at /);
   expect(failures[0]?.error).toBeInstanceOf(RangeError);
   expect(failedIndexes).toEqual([1, 3, 5]);
   expect(resultsContainer).toBe(join(outputDir, "picky.h5"));

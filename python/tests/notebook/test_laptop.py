@@ -27,7 +27,7 @@ class Showing(KernelTest):
         cell = self.start("ParallelMap(invert, [0, 1, 2], output_dir='out', n_workers=1).compute()")
         cell.showing("1/3 done, 1 failed")
         self.assertNotIn("token=", str(cell.frames[0]))
-        cell.showing(">dashboard</a>", "text/html")
+        until(lambda: "<a href" in cell.showing("1/3").frames[-1]["text/html"], lambda: cell.text)
         page = cell.frames[-1]["text/html"]
         self.assertIn("call 0: ValueError: &lt;img src=x&gt; &amp; &lt;b&gt;zero", page)
         link = unescape(re.search(r'<a href="(http://127\.0\.0\.1:[^"]+)"', page)[1])

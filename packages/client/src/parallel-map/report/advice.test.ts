@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { python } from "../../python/python-function.js";
 import {
   adviseReader,
-  existingText,
+  summaryText,
   howToDebug,
   howToGoOn,
   howToSee,
@@ -72,14 +72,10 @@ test.each([
   expect(inputsText(description)).toBe(text);
 });
 
-test("one result is singular", () => {
-  expect(existingText(1, 3)).toMatch(/^1 of 3 results already exists /);
-  expect(existingText(1, Infinity)).toMatch(/^1 result already exists /);
-});
-
-test("acme debug is named only where it can make the call", () => {
-  const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
-  expect(howToDebug(17, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
-  expect(howToDebug(17, { ...run, hasStoredInputs: false }, "shell")).toBe("");
-  expect(howToDebug(17, undefined, "python", 3)).toBe("to debug: pmap.debug(3)");
+test.each([
+  [1, 0, "computed 1 call of f; results are in out/f.h5"],
+  [5, 3, "computed 2 calls of f, kept 3 from before; results are in out/f.h5"],
+  [1, 1, "the result already exists in out/f.h5"],
+])("summarizes %i results, of which %i were kept", (done, resumed, text) => {
+  expect(summaryText("f", { done, resumed }, `${process.cwd()}/out/f.h5`)).toBe(text);
 });

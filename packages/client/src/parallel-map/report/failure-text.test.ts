@@ -111,6 +111,6 @@ test("the stack ends where the function was called", () => {
 test("shows a failed call's attempts, location and last output", () => {
   const facts = { attempts: 3, worker: "tls://10.0.0.7:4001", host: "n7", jobId: "815_2" };
   const { message } = failing([3], { ...facts, logTail: "step 1\nstep 2" });
-  expect(message).toContain(" 3 attempts, on n7, worker tls://10.0.0.7:4001, job 815_2:\n");
+  expect(message).toContain(" 3 attempts, on n7, job 815_2:\n");
   expect(message).toMatch(/\n {2}last output:\n {4}step 1\n {4}step 2/);
 });
