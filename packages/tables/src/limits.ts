@@ -11,6 +11,8 @@ export const tableLimits = Object.freeze({
   xmlChunkBytes: MiB,
   /** Maximum size of a sheet, as non-empty rows times non-empty columns. */
   sheetCells: 20_000_000,
+  /** Maximum number of non-empty lines above a header. */
+  linesAboveHeader: 1_000,
   /** Characters of a row in a warning. */
   rowChars: 60,
 });

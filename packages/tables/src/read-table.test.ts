@@ -98,8 +98,8 @@ it.each([
   ["", "t.csv: the file is empty"],
   ["a,b\n1,2\n3\n", "t.csv, line 3: 1 value, where line 1 names 2 columns: a, b"],
   ['a,b\n"x\ny",2\n3,4,5\n', "t.csv, line 4: 3 values, where line 1 names 2 columns: a, b"],
-  ["My study\n\nid;age\n1;2\n", "t.csv, line 3: 2 values, where line 1 names 1 column: My study."],
-  ["My study,\nid,age\n1,2\n", "t.csv, line 1: column 2 has values and no name"],
+  ["My study\n\nid;sex\na;F\n", "t.csv, line 3: 2 values, where line 1 names 1 column: My study."],
+  ["My study,\nid,sex\na,F\n", "t.csv, line 1: column 2 has values and no name"],
   ["a,b,a\n1,2,3\n", "t.csv, line 1: columns 1 and 3 are both named a"],
   ["sub-01\nsub-02\n", 't.csv, line 1: the first line must name the columns, but "sub-01" looks'],
   ['a,b\n1,"x"\n2,"y\n3,z\n', 't.csv, line 3: a quotation mark " opens here and never ends'],
@@ -217,4 +217,63 @@ it.each([
   ['{"a":1,"b":2}\n{"a":3,"b":4}\n', "this is JSON"],
 ])("names the format of a file that begins with %j", (start, message) => {
   expect(() => read(Buffer.from(start, "latin1"))).toThrow(message);
+});
+
+const csv = tsv.replaceAll("\t", ",");
+const semicolons = "id;age\nsub-01;34\nsub-02;28,5\n";
+
+it.each([
+  ["a title", `My study\n${csv}`, 2],
+  ["a title and an empty row that Excel has padded", `"My study, wave 2",\n,\n${csv}`, 3],
+  ["a title of two lines in one cell", `"My\nstudy",\n${csv}`, 3],
+  ["comments with punctuation", `# a, b; c\n# disk,"5\n#\n# by Ada, Bob\n${csv}`, 5],
+  ["a title with a comma, and decimal commas", `My study, wave 2\n\n${semicolons}`, 3],
+  ["a title with a semicolon, and tabs", `Study; wave 2\n${tsv}`, 2],
+  ["a byte-order mark and CRLF", `\ufeffMy study;\n\n${semicolons}`.replaceAll("\n", "\r\n"), 3],
+  ["a declared separator", `sep=|\nMy study\n${tsv.replaceAll("\t", "|")}`, 3],
+  ["metadata", `Study: pilot\nAuthor:,Ada\nRate:,1000\n${csv}`, 4],
+  ["a title in a column of its own", "My study,,\n,id,age\n,sub-01,34\n,sub-02,28.5\n", 2],
+])("finds the header below %s", (_, content, line) => {
+  const above = line === 2 ? "line 1 is" : `lines 1 to ${line - 1} are`;
+  expect(read(content)).toEqual({
+    rows: ages,
+    warnings: [`t.csv: line ${line} (id, age) is read as the header, and ${above} skipped`],
+  });
+});
+
+it("skips pairs of key and value that an empty line separates from a wider table", () => {
+  const table = "Author,Ada,\nDate,2024-02-01,\nRate,1000,\n,,\n#,id,age\n1,#a,n/a\n2,b,3\n";
+  expect(read(table).rows).toEqual([
+    { "#": 1, id: "#a", age: Number.NaN },
+    { "#": 2, id: "b", age: 3 },
+  ]);
+});
+
+it.each([
+  ["a row of units", "My study\nid,age\ncode,years\na,34\nb,35\n"],
+  ["units for some columns", "My study\nid,age\n,years\n1,34\n2,35\n"],
+  ["a header that lacks a name", "name,city\nAda,London,unknown\nBob,Paris,34\n"],
+  ["a missing value in the first row", "name,\nAda,n/a\nBob,34\n"],
+  ["a first row like the others", "My study\nsub-01,pending\nsub-02,34\n"],
+  ["no header", "My study\na,34\nb,35\n"],
+  ["a comment as the header", "# a, b, c\n# id,age\na,34\n"],
+  ["a row above the header", `My study\nAda,3\n\n${csv}`],
+  ["a short row above the header", `sub-00\n${csv}`],
+  ["two tables", "site,n\nBonn,3\n\nid,age,sex\na,34,F\n"],
+])("does not guess the header of a file with %s", (_, content) => {
+  expect(() => read(content)).toThrow(/remove any lines above the header/i);
+});
+
+it("keeps the first line as the header whenever the rows fit it", () => {
+  expect(read("#id,age\ncode,years\na,34\n").rows).toEqual([
+    { "#id": "code", age: "years" },
+    { "#id": "a", age: "34" },
+  ]);
+});
+
+it("counts the skipped lines in later messages", () => {
+  const titled = `My study\r\n\r\n${csv}`;
+  expect(() => read(`${titled}x,3,4\n`)).toThrow("line 6: 3 values, where line 3 names 2 columns");
+  expect(() => read(`${titled}# end\n`)).toThrow("line 6: 1 value, where line 3 names 2 columns");
+  expect(() => read(titled, { types: { age: "int" } })).toThrow("line 5: age must be an int");
 });

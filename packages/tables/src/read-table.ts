@@ -5,8 +5,9 @@ import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
 import { counted } from "@acme/runtime/text";
 import { type ColumnPlace, readColumn, type TableReader, tellOfTotal } from "./column-values.js";
-import { type Line, TableError } from "./table-cells.js";
-import { readTableFile } from "./table-file.js";
+import { headerNote, isLike } from "./header-search.js";
+import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { openTableFile } from "./table-file.js";
 
 /** One table row, with a field per column. */
 export type TableRow = Record<string, string | number | null>;
@@ -73,11 +74,9 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
     if (valueTypes.includes(type)) continue;
     throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
   }
-  const { lines, ...format } = readTableFile(path, { onWarning, usesColumn });
-  const [header, ...rows] = lines;
-  if (header === undefined) throw new TableError(path, undefined, "the file is empty");
+  const { header, rows, named, format } = readLayout(path, { onWarning, usesColumn });
   const reader = { ...format, path, rows, texts, onWarning, advice, isPython };
-  const columns = [...rowNames(header, reader), ...columnsOf(path, header, rows)];
+  const columns = [...rowNames(header, reader), ...named];
   // Allow unknown column names on the command line, where `--type` may refer to another input.
   const unknown = [...stated.keys()].find((name) => !columns.some((one) => one.name === name));
   if (unknown !== undefined && advice !== "shell") {
@@ -89,6 +88,38 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
   return rows.map((_, row) => {
     return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]]));
   });
+}
+
+/** A table whose rows fit its header. */
+interface Layout {
+  readonly header: Line;
+  readonly rows: readonly Line[];
+  readonly named: readonly ColumnPlace[];
+  readonly format: Omit<TableFile, "lines">;
+}
+
+/** Takes the first line as the header, and looks for another only if the table is malformed with that one. */
+function readLayout(path: string, use: TableUse): Layout {
+  const source = openTableFile(path, use.onWarning);
+  const readFrom = (firstLine: number, onWarning: TableUse["onWarning"]): Layout => {
+    const { lines, ...format } = source.read(firstLine, { ...use, onWarning });
+    const [header, ...rows] = lines;
+    if (header === undefined) throw new TableError(path, undefined, "the file is empty");
+    return { header, rows, named: columnsOf(path, header, rows), format };
+  };
+  // Warnings are held back, because those of a refused attempt may name the wrong columns.
+  const warnings: string[] = [];
+  let layout: Layout;
+  try {
+    layout = readFrom(1, (message) => warnings.push(message));
+  } catch (error) {
+    const header = error instanceof TableError ? source.findHeader() : undefined;
+    if (header === undefined) throw error;
+    use.onWarning(`${path}: ${headerNote(header)}`);
+    return readFrom(header.line, use.onWarning);
+  }
+  for (const message of warnings) use.onWarning(message);
+  return layout;
 }
 
 const warn = (message: string): void => process.emitWarning(message, "AcmeWarning");
@@ -113,7 +144,10 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPla
     const why =
       `${counted(cells.length, "value")}, where line ${line} names ` +
       `${counted(names.length, "column")}: ${names.join(", ")}`;
-    const isTitle = isLonger && places.length === 1;
+    const isUsualLength =
+      rows.length > 1 && rows.slice(-2).every((row) => row.cells.length === cells.length);
+    const isTitle =
+      names[0]?.startsWith("#") || (isLonger && (places.length === 1 || isUsualLength));
     throw new TableError(path, at, isTitle ? `${why}. Remove any lines above the header` : why);
   }
   // A title above the table leaves all columns but the first without a name.
@@ -139,10 +173,4 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPla
     );
   }
   return places;
-}
-
-/** Whether two cells differ only in their digits, like `sub-01` and `sub-02`, or 3 and 17. */
-function isLike(name: string, value = ""): boolean {
-  const shape = (text: string) => text.replaceAll(/\d+/g, "0");
-  return /\d/.test(name) && shape(name) === shape(value);
 }

@@ -2,8 +2,15 @@
 // without a usable value.
 import type { ValueType } from "@acme/config";
 import { counted } from "@acme/runtime/text";
+import { findHeader } from "./header-search.js";
 import { tableLimits } from "./limits.js";
-import { TableError, type TableFile, type TableUse } from "./table-cells.js";
+import {
+  type Line,
+  TableError,
+  type TableFile,
+  type TableSource,
+  type TableUse,
+} from "./table-cells.js";
 import { addressOf, type Sheet, type SheetCell } from "./workbook.js";
 
 /** The numbers of a sheet's non-empty rows and columns, and their cells. */
@@ -13,12 +20,22 @@ interface Grid {
   readonly cells: (SheetCell | undefined)[][];
 }
 
-/**
- * @param file - the file's path, for messages
- * @throws TableError
- */
-export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
-  if (sheet.doubt !== undefined) use.onWarning(`${file}: ${sheet.doubt}`);
+/** @param file - the file's path, for messages */
+export function sheetSource(sheet: Sheet, file: string): TableSource {
+  return {
+    read: (firstLine, use) => {
+      const cells = sheet.cells.filter(({ row }) => row >= firstLine);
+      return tableOfSheet({ ...sheet, cells }, file, use);
+    },
+    // Merged ranges are not filled here, so that a merged title is one cell, as in the sheet's CSV export.
+    findHeader: () => findHeader(linesOf(gridOf(sheet.cells.filter(hasValue), file))),
+  };
+}
+
+const linesOf = ({ rows, cells }: Grid): Line[] =>
+  rows.map((line, at) => ({ line, cells: (cells[at] ?? []).map((cell) => cell?.text ?? "") }));
+
+function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
   const grid = gridOf(sheet.cells.filter(hasValue), file);
   fillMerged(grid, sheet, file);
   refuseNameless(grid, file);
@@ -30,16 +47,13 @@ export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFi
         `first row ${hidden[0]}); delete them to leave them out`,
     );
   }
-  const lines = grid.rows.map((line, at) => {
-    return { line, cells: (grid.cells[at] ?? []).map((cell) => cell?.text ?? "") };
-  });
   const body = grid.cells.slice(1);
   const storedTypes = grid.columns.map((_, at): ValueType | undefined => {
     const areAll = (kind: string) => body.every((row) => (row[at]?.kind ?? kind) === kind);
     if (areAll("text")) return "text";
     return areAll("boolean") ? "boolean" : undefined;
   });
-  return { lines, hasCommas: false, storedTypes, isWorkbook: true };
+  return { lines: linesOf(grid), hasCommas: false, storedTypes, isWorkbook: true };
 }
 
 const hasValue = ({ kind }: SheetCell): boolean => kind !== "error" && kind !== "uncomputed";

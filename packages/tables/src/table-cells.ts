@@ -39,3 +39,11 @@ export interface TableUse {
   readonly onWarning: (message: string) => void;
   readonly usesColumn: (name: string) => boolean;
 }
+
+/** A decoded text file or sheet, whose table may begin below its first line. */
+export interface TableSource {
+  /** Reads the table as if the lines before `firstLine` were empty. Throws a TableError if it is malformed. */
+  readonly read: (firstLine: number, use: TableUse) => TableFile;
+  /** Returns the header below a title or comments, or undefined if there is no unmistakable one. */
+  readonly findHeader: () => Line | undefined;
+}

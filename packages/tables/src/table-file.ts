@@ -4,16 +4,17 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { decodeText, type ValueType } from "@acme/config";
 import { isResultsTable, unescaped } from "@acme/runs";
+import { findHeader } from "./header-search.js";
 import { tableLimits } from "./limits.js";
-import { tableOfSheet } from "./sheet-table.js";
-import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { sheetSource } from "./sheet-table.js";
+import { type Line, TableError, type TableFile, type TableSource } from "./table-cells.js";
 import { readSheet } from "./workbook.js";
 
 /**
  * @param path - a file path, optionally with a sheet name as in `book.xlsx#Sheet`
  * @throws TableError, ConfigError; errors of the file system
  */
-export function readTableFile(path: string, use: TableUse): TableFile {
+export function openTableFile(path: string, onWarning: (message: string) => void): TableSource {
   const [, file = path, sheet] = (!existsSync(path) && /^(.+?\.xls[xm])#(.*)$/is.exec(path)) || [];
   if (statSync(file).size > tableLimits.fileBytes) {
     const limit = `${tableLimits.fileBytes / 2 ** 20} MiB`;
@@ -25,9 +26,18 @@ export function readTableFile(path: string, use: TableUse): TableFile {
   const [, why] = otherFormats.find(([pattern]) => pattern.test(start)) ?? [];
   if (why !== undefined) throw new TableError(path, undefined, why);
   if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
-    return tableOfSheet(readSheet(bytes, path, sheet), path, use);
+    const found = readSheet(bytes, path, sheet);
+    if (found.doubt !== undefined) onWarning(`${path}: ${found.doubt}`);
+    return sheetSource(found, path);
   }
-  return readText(bytes, path, use.onWarning);
+  const { text, doubt } = decodeText(bytes, path);
+  if (doubt !== undefined) onWarning(doubt);
+  // Excel treats a first line such as `sep=;` as a hidden declaration of the separator.
+  const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
+  return {
+    read: (firstLine) => readText(emptiedBefore(firstLine, text), path, declared),
+    findHeader: () => findTextHeader(text, path, declared),
+  };
 }
 
 /** Signatures of unsupported formats, which would yield nonsense or an encoding error if read as text. */
@@ -50,12 +60,39 @@ const require = createRequire(import.meta.url);
 
 const hasValues = ({ cells }: Line): boolean => cells.some((cell) => cell !== "");
 
-function readText(bytes: Buffer, path: string, onWarning: (message: string) => void): TableFile {
-  const { text, doubt } = decodeText(bytes, path);
-  if (doubt !== undefined) onWarning(doubt);
-  // Excel treats a first line such as `sep=;` as a hidden declaration of the separator.
-  const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
-  const content = text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
+/** In order of precedence. */
+const separators = ["\t", ";", ","];
+
+const normalized = (text: string): string =>
+  text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
+
+/** Empties the first lines instead of removing them, so that the others keep their numbers. */
+function emptiedBefore(line: number, text: string): string {
+  const first = new RegExp(String.raw`^(?:[^\r\n]*(?:\r\n?|\n)){${line - 1}}`);
+  return text.replace(first, (lines) => lines.replaceAll(/[^\r\n]/g, ""));
+}
+
+/** Tries each separator, because the punctuation of a title says nothing about the table below it. */
+function findTextHeader(text: string, path: string, declared?: string): Line | undefined {
+  // Quotation marks in a comment need not be paired.
+  const content = normalized(text).replaceAll(/^# .*/gm, (line) => line.replaceAll('"', "'"));
+  const candidates = declared === undefined ? separators : [declared];
+  for (const separator of candidates.filter((each) => content.includes(each))) {
+    try {
+      const header = findHeader(parse(path, content, separator).filter(hasValues));
+      if (header === undefined) continue;
+      if (separator === (declared ?? separatorOf(emptiedBefore(header.line, content))))
+        return header;
+    } catch (error) {
+      // Quoted cells cannot be parsed with the wrong separator.
+      if (!(error instanceof TableError)) throw error;
+    }
+  }
+  return undefined;
+}
+
+function readText(text: string, path: string, declared?: string): TableFile {
+  const content = normalized(text);
   const separator = declared ?? separatorOf(content);
   const lines = parse(path, content, separator).filter(hasValues);
   const [header, ...rows] = lines;
@@ -98,10 +135,9 @@ const quoted = /"(?:[^"]|"")*"/g;
 function separatorOf(text: string): string {
   const bare = text.replaceAll(quoted, "x").trim();
   const [header = ""] = bare.split("\n", 1);
-  const candidates = ["\t", ";", ","];
   return (
-    candidates.find((each) => header.includes(each)) ??
-    candidates.find((each) => bare.includes(each)) ??
+    separators.find((each) => header.includes(each)) ??
+    separators.find((each) => bare.includes(each)) ??
     ","
   );
 }

@@ -101,7 +101,7 @@ it("gives the value of a merged range to all its cells", () => {
     { id: "s1", a: 3, b: 3 },
     { id: "s2", a: 4, b: 5 },
   ]);
-  const titled = data(["My study"], ["id", "age"], ["s1", 34]) + merged("A1:B1");
+  const titled = data(["My study"], ["id", "sex"], ["s1", "F"]) + merged("A1:B1");
   expect(() => read(titled)).toThrow("A1:B1 is merged: remove any rows above the header");
 });
 
@@ -198,4 +198,32 @@ it("reads stored results of formulas, and warns of errors and hidden rows", () =
       expect.stringContaining("hidden or filtered out are read too (1 row, first row 3)"),
     ],
   });
+});
+
+it.each(["", merged("A1:C2")])("finds the header below a title %s", (merges) => {
+  const above = data(["My study"], [], ["Rate:", null, null, 1000]);
+  const failed = '<c t="e"><v>#N/A</v></c>';
+  const table = data(
+    ["id", "age", "ok"],
+    ["007", 34, '<c t="b"><v>1</v></c>'],
+    [null, failed, '<c t="b"><v>0</v></c>'],
+  );
+  expect(read(above + table + merges + merged("A5:A6"))).toEqual({
+    rows: [
+      { id: "007", age: 34, ok: true },
+      { id: "007", age: Number.NaN, ok: false },
+    ],
+    warnings: [
+      "t.xlsx: line 4 (id, age, ok) is read as the header, and lines 1 to 3 are skipped",
+      "t.xlsx: cell B6 (age) shows #N/A, which is read as empty",
+    ],
+  });
+});
+
+it("does not choose between two rows of names", () => {
+  const units = data(["My study"], ["id", "age"], ["code", "years"], ["s1", 34]);
+  const groups = data(["before", null, "after"], ["a", "b", "c", "d"], [1, 2, 3, 4]);
+  for (const sheet of [units, groups + merged("A1:B1", "C1:D1")]) {
+    expect(() => read(sheet)).toThrow("remove any rows above the header");
+  }
 });
