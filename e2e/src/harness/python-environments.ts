@@ -83,6 +83,7 @@ const shared = {
     "torch",
     "xarray",
   ],
+  containers: ["cloudpickle", "h5py", "numpy"],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],

@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { execa } from "execa";
 import { expect } from "vitest";
+import { installShared } from "../harness/python-environments.js";
 import { pythonFor } from "../python/site.js";
 import { generatedMark } from "../reference/markdown.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
@@ -128,7 +129,7 @@ export class ExampleFolder implements Disposable {
     const env: NodeJS.ProcessEnv = { ...process.env, ...this.#terminal, NO_COLOR: "1" };
     const bin = join(repositoryRoot, "e2e/node_modules/.bin");
     const path = [bin, ...(env.PATH ?? "").split(":")];
-    if (/\bh5py\b/.test(text)) path.unshift(this.#reader(context));
+    if (/\bh5py\b/.test(text)) path.unshift(this.#reader(context, text));
     else if (/python|dask|acme_js/i.test(text)) path.unshift(dirname(pythonFor(context)));
     if (/slurm|srun|sbatch/i.test(text)) {
       const farm = await slurmFarm(context);
@@ -139,7 +140,15 @@ export class ExampleFolder implements Disposable {
   }
 
   /** A folder with a python3 that has h5py: Debian's belongs to its own. */
-  #reader(context: SkippableContext): string {
+  #reader(context: SkippableContext, code: string): string {
+    // Debian's interpreter lacks the dependencies of acme_js.
+    if (code.includes("acme_js")) {
+      try {
+        return dirname(installShared("containers").python);
+      } catch (error) {
+        skipWithReason(context, "h5py cannot be installed here", error);
+      }
+    }
     const has = (python: string) => spawnSync(python, ["-c", "import h5py"]).status === 0;
     if (has("/usr/bin/python3")) return "/usr/bin";
     if (!has("python3")) skipWithReason(context, "h5py is not installed (python3-h5py)");
