@@ -118,6 +118,14 @@ function readLayout(path: string, use: TableUse): Layout {
     use.onWarning(`${path}: ${headerNote(header)}`);
     return readFrom(header.line, use.onWarning);
   }
+  // A comment with as many separators as the table is a valid header, and so is NumPy's `# x,y`.
+  const other = layout.header.cells[0]?.startsWith("#") ? source.findHeader() : undefined;
+  if (other !== undefined) {
+    use.onWarning(
+      `${path}: line ${layout.header.line} is read as the header, but looks like a comment; ` +
+        `if line ${other.line} is the header, remove the lines above it`,
+    );
+  }
   for (const message of warnings) use.onWarning(message);
   return layout;
 }

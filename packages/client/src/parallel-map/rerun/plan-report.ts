@@ -81,7 +81,8 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   const { scripts, data, modules } = codeFiles;
   const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
   const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
-  const ownCode = commandSpec(map.fn) === undefined ? "code" : "the command line";
+  const spec = commandSpec(map.fn);
+  const ownCode = spec === undefined || spec.script ? "code" : "the command line";
   const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
   return [
     "arguments",
