@@ -122,3 +122,25 @@ it("averages over seeds, and draws spectra against their frequencies", async (co
   expect(await textOf(page, ".extremes")).toContain("Lowest loss: 1 in call 0");
   expect(browser.complaints).toEqual([]);
 });
+
+it("gives long names a row each, in the given order, and rounds a mean like its interval", async (context) => {
+  await using browser = await TestBrowser.start(context);
+  const cwd = mkdtempSync(join(tmpdir(), "acme-report-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  writeFileSync(
+    join(cwd, "fit.mjs"),
+    "export default ({ model, fold }) => model.length / 7 + fold / 100",
+  );
+  const names = ["raw", "pca50", "pca100", "whitened"].map(
+    (end) => `gradient_boosting_with_features_${end}`,
+  );
+  const acme = new AcmeCommand(cwd, {});
+  await acme.run(
+    ...`map ./fit.mjs --grid -i model=${names} -i fold=0:3 -o out --local -w 1`.split(" "),
+  );
+  const { stdout } = await acme.run("results", "out", "--report");
+  const page = await browser.open(pathToFileURL(stdout).href);
+  expect(await textOf(page, ".extremes")).toContain("Highest mean result_0: 5.724 ± 0.025");
+  const labels = page.locator('.plots [aria-label="y-axis tick label"] text');
+  await expect.poll(() => labels.allTextContents()).toEqual(names);
+});

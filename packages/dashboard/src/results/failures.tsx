@@ -47,7 +47,7 @@ function Common({ group: { common, matching, count: failed } }: { group: Failure
   if (matching === failed && common.length === 0)
     return <p>Every call that has ended failed this way.</p>;
   if (common.length === 0)
-    return <p class="soft">No input sets these calls apart from the others.</p>;
+    return <p class="soft">No input sets all of these calls apart from the others.</p>;
   return (
     <p>
       In common: <b>{common.join(", ")}</b>.{" "}

@@ -1,13 +1,13 @@
 // Shows a result as the mean of each setting's repetitions: the best and worst setting, and a chart with
 // confidence intervals. The means were computed over all calls when the report was written.
 import type { Mean, Repetitions } from "@acme/protocol/dashboard";
-import { shortenEnd } from "@acme/runtime/text";
+import { shortenMiddle } from "@acme/runtime/text";
 import * as Plot from "@observablehq/plot";
 import { useMemo } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Chart } from "./chart.js";
 import { isGrid } from "./plot-choice.js";
-import { colourOf, gridChart, levelAxis, numberAxis, tickText } from "./result-charts.js";
+import { charPx, colourOf, gridChart, levelAxis, numberAxis, tickText } from "./result-charts.js";
 import { Column, cellText, inputsText } from "./run.js";
 
 /** With more values of the second input, a heat map is easier to read than a curve for each. */
@@ -21,10 +21,18 @@ interface Summary {
   readonly settings: readonly ReturnType<typeof settingOf>[];
 }
 
+/** Rounds a mean to the second significant digit of its margin, since further digits are noise. */
+function roundedLike(mean: number, margin: number | null): number {
+  if (!margin || mean === 0) return mean;
+  const exponentOf = (value: number) => Math.floor(Math.log10(Math.abs(value)));
+  const digits = exponentOf(mean) - exponentOf(margin) + 2;
+  return Number(mean.toPrecision(Math.min(Math.max(digits, 2), 15)));
+}
+
 function settingOf({ mean, margin, count: known }: Mean, at: number, calls: number, label: string) {
   const value = mean ?? Number.NaN;
   const interval = margin === null ? "" : ` ± ${tickText(Number(margin.toPrecision(2)))}`;
-  const text = mean === null ? "no value" : cellText(mean) + interval;
+  const text = mean === null ? "no value" : cellText(roundedLike(mean, margin)) + interval;
   const basis = `${known < calls ? `only ${known} of ` : ""}${count(calls, "call")}`;
   const [low, high] = [value - (margin ?? 0), value + (margin ?? 0)];
   return {
@@ -102,6 +110,10 @@ function chartOf(summary: Summary, width: number): Plot.PlotOptions {
   const [x, y, third] = summary.inputs.toSorted((a, b) => b.levels.length - a.levels.length);
   if (x === undefined || third !== undefined || (y && !isGrid(x, y)))
     return rankingChart(summary, width);
+  if (y === undefined && hasLongNames(x, width)) {
+    const rows = summary.settings.map((one) => ({ ...one, y: String(x.values[one.at]) }));
+    return rowsChart(summary, rows, width);
+  }
   if (y === undefined || y.levels.length <= curvesShown) return curvesChart(summary, x, y, width);
   const cells = summary.settings.map((one) => ({
     ...one,
@@ -110,6 +122,12 @@ function chartOf(summary: Summary, width: number): Plot.PlotOptions {
   }));
   return gridChart(cells, { x, y, width, label: `mean ${summary.name}` });
 }
+
+/** Whether the names of an input do not fit side by side, and are few enough to get a row each. */
+const hasLongNames = ({ numbers, levels }: Column, width: number): boolean =>
+  numbers === null &&
+  levels.length <= 2 * ranksShown &&
+  levelAxis(levels.map(String), width - 80).axis.tickRotate !== 0;
 
 const scaleOf = ({ name, settings }: Summary): Plot.ScaleOptions => ({
   ...{ label: `mean ${name}`, labelArrow: false, grid: true, inset: 12 },
@@ -131,7 +149,7 @@ function curvesChart(
     x: isNumeric ? x.numbers?.[one.at] : String(x.values[one.at]),
     colour: colour?.at(one.at),
   }));
-  const { axis, marginPx } = levelAxis(isNumeric ? [] : x.levels.map(String), width - 80);
+  const { axis, marginPx, overhangPx } = levelAxis(isNumeric ? [] : x.levels.map(String), width - 80);
   const stroke = colour ? "colour" : "var(--done)";
   const marks = (second?.levels ?? [undefined]).flatMap((level, k, all) => {
     const own = points.filter(({ at }) => second?.values[at] === level);
@@ -150,7 +168,7 @@ function curvesChart(
     ];
   });
   return {
-    ...{ height: 300 + marginPx, marginLeft: 56, marginTop: 26, marginBottom: marginPx },
+    height: 300 + marginPx, marginLeft: Math.max(56, overhangPx), marginTop: 26, marginBottom: marginPx,
     x: {
       ...{ label: x.name, labelArrow: false, labelOffset: marginPx - 6, inset: 20 },
       ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
@@ -164,19 +182,31 @@ function curvesChart(
 function rankingChart(summary: Summary, width: number): Plot.PlotOptions {
   const all = ranked(summary).map((one, rank) => ({ ...one, y: `${rank + 1}. ${one.label}` }));
   const shown = all.filter((_, rank) => rank < ranksShown || rank >= all.length - ranksShown);
+  return rowsChart(summary, shown, width);
+}
+
+/** Draws one row for each setting, with its label `y` on the left. */
+function rowsChart(
+  summary: Summary,
+  shown: readonly (Summary["settings"][number] & { readonly y: string })[],
+  width: number,
+): Plot.PlotOptions {
   const place = { x: "value", y: "y" };
+  const chars = Math.min(Math.floor(width / 2 / charPx), Math.max(0, ...shown.map(({ y }) => y.length)));
   return {
-    ...{ marginLeft: width / 2, marginBottom: 42 },
+    marginLeft: chars * charPx + 16,
+marginBottom: 42,
     x: scaleOf(summary),
     y: {
       label: null,
       domain: shown.map(({ y }) => y),
-      tickFormat: (label: string) => shortenEnd(label, Math.floor(width / 13)),
+      tickFormat: (label: string) => shortenMiddle(label, chars),
     },
     marks: [
       Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),
       Plot.dot(shown, { ...place, fill: "var(--done)", r: 3.5 }),
       Plot.text(shown, { ...place, ...starLook, dx: 9 }),
+      Plot.text(shown.filter(({ value }) => Number.isNaN(value)), { y: "y", frameAnchor: "left", ...starLook }),
       Plot.tip(shown, Plot.pointer({ ...place, title: "title" })),
     ],
   };

@@ -18,7 +18,7 @@ export interface Drawing {
 }
 
 const labelChars = 32;
-const charPx = 6.5;
+export const charPx = 6.5;
 /** Above this many distinct values, colours use a continuous scale instead of categories. */
 export const colourLevels = 10;
 
@@ -75,7 +75,14 @@ export function levelAxis(labels: readonly string[], roomPx: number, isVertical 
   const every = Math.ceil((labels.length * 18) / roomPx);
   const ticks = labels.filter((_, at) => at % every === 0);
   const axis = { domain: labels, ticks, tickFormat, tickRotate: isTurned ? -40 : 0 };
-  return { axis, marginPx: isVertical ? longestPx + 30 : 42 + (isTurned ? 0.65 * longestPx : 0) };
+  // A turned label extends to the left of its tick, so the first one needs a margin.
+  const firstPx = charPx * tickFormat(labels[0] ?? "").length;
+  const overhangPx = isTurned ? 0.8 * firstPx - roomPx / labels.length / 2 : 0;
+  return {
+    axis,
+    overhangPx,
+    marginPx: isVertical ? longestPx + 30 : 42 + (isTurned ? 0.65 * longestPx : 0),
+  };
 }
 
 const labelAt = ({ values }: Column, row: number): string => String(values[row]);
@@ -98,11 +105,11 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
   }));
   const present = new Set([...drawn, ...failed].map(xAt));
   const labels = isNumeric ? [] : x.levels.map(String).filter((label) => present.has(label));
-  const { axis, marginPx } = levelAxis(labels, width - 80);
+  const { axis, marginPx, overhangPx } = levelAxis(labels, width - 80);
   const isCrowded = drawn.length > 200;
   return {
     height: Math.min(300, 0.55 * width) + marginPx,
-    marginLeft: 56,
+    marginLeft: Math.max(56, overhangPx),
     marginTop: 26,
     marginBottom: marginPx,
     x: {
@@ -229,6 +236,10 @@ interface GridCell {
   readonly hasFailed?: boolean;
 }
 
+/** Formats a value so that it fits into a cell of a heat map. */
+const valueText = (value: number): string =>
+  Math.abs(value) >= 1e6 ? Number(value.toPrecision(3)).toExponential() : tickText(value);
+
 export function gridChart(
   cells: readonly GridCell[],
   { x, y, width, label }: { x: Column; y: Column; width: number; label: string },
@@ -241,11 +252,11 @@ export function gridChart(
   const place = { x: "x", y: "y" };
   const { type, domain, shareOf, isClipped } = colourRange(filled.map(({ value }) => value));
   const empty = cells.filter(({ value, note }) => !Number.isFinite(value) && note !== "");
-  const text = ({ value, note }: GridCell) => (hasRoom ? tickText(value) : "") + note;
+  const text = ({ value, note }: GridCell) => (hasRoom ? valueText(value) : "") + note;
   const isLight = ({ value }: GridCell) => shareOf(value) > 0.5;
   return {
     height: plotPx + bottom.marginPx,
-    marginLeft: left.marginPx,
+    marginLeft: Math.max(left.marginPx, bottom.overhangPx),
     marginBottom: bottom.marginPx,
     x: {
       type: "band",
