@@ -1,6 +1,6 @@
 // Finds the header below a title, comments or metadata, by one rule for text files and sheets.
 //
-// - Its result is used only if the first line was refused as the header, so it never changes a valid table.
+// - The search runs only if the first line was refused as the header, so it never changes a valid table.
 // - The header is a full row of names above a numeric column.
 // - No line above it may look like a part of a table. In doubt there is no header, and the file is refused.
 //
@@ -50,7 +50,7 @@ function isMarkedRemark(line: Line): boolean {
 }
 
 /** `-`, `[kg]` and `(years)` belong to a row of units. */
-const isName = (cell: string): boolean =>
+export const isName = (cell: string): boolean =>
   !isMissingText(cell) && !isNumber(cell) && !/^(?:[-–?.]+|\[.*\]|\(.*\))$/.test(cell);
 
 const hasOnlyNames = (line: Line): boolean =>

@@ -271,6 +271,14 @@ it("keeps the first line as the header whenever the rows fit it", () => {
   ]);
 });
 
+it("warns if the header looks like a comment above another header", () => {
+  expect(read(`# exported, unchecked\n${csv}`).warnings[0]).toMatch(
+    /line 1 is read as the header, but looks like a comment/,
+  );
+  expect(read("# my subjects\nsubject\ns1\n").warnings[0]).toContain("looks like a comment");
+  expect(rows("# x,y\n1,2\n")).toEqual([{ "# x": 1, y: 2 }]);
+});
+
 it("counts the skipped lines in later messages", () => {
   const titled = `My study\r\n\r\n${csv}`;
   expect(() => read(`${titled}x,3,4\n`)).toThrow("line 6: 3 values, where line 3 names 2 columns");

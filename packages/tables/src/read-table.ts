@@ -5,7 +5,7 @@ import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
 import { counted } from "@acme/runtime/text";
 import { type ColumnPlace, readColumn, type TableReader, tellOfTotal } from "./column-values.js";
-import { headerNote, isLike } from "./header-search.js";
+import { headerNote, isLike, isName } from "./header-search.js";
 import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { openTableFile } from "./table-file.js";
 
@@ -119,11 +119,10 @@ function readLayout(path: string, use: TableUse): Layout {
     return readFrom(header.line, use.onWarning);
   }
   // A comment with as many separators as the table is a valid header, and so is NumPy's `# x,y`.
-  const other = layout.header.cells[0]?.startsWith("#") ? source.findHeader() : undefined;
-  if (other !== undefined) {
+  const { header, rows } = layout;
+  if (/^#./.test(header.cells[0] ?? "") && rows[0]?.cells.every(isName)) {
     use.onWarning(
-      `${path}: line ${layout.header.line} is read as the header, but looks like a comment; ` +
-        `if line ${other.line} is the header, remove the lines above it`,
+      `${path}: line ${header.line} is read as the header, but looks like a comment; if it is one, remove it`,
     );
   }
   for (const message of warnings) use.onWarning(message);
