@@ -18,13 +18,20 @@ import {
 } from "@acme/client";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
-import { counted, formatBytes, formatClock, shellQuote, shortenEnd } from "@acme/runtime/text";
+import {
+  callName,
+  counted,
+  formatBytes,
+  formatClock,
+  shellQuote,
+  shortenEnd,
+} from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
 import { alignedRows } from "./results-rows.js";
-import { callText, linesText, visible } from "./terminal-text.js";
+import { linesText, visible } from "./terminal-text.js";
 
 /** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
 export async function resultsCommand(
@@ -219,11 +226,14 @@ const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
 function timeRows(run: RunDescription): [string, string][] {
   const { totalSeconds, slowest, done, failed } = run;
   if (slowest === null) return [];
-  const { index, taskId, seconds } = slowest;
+  const { index, seconds } = slowest;
   const mean = secondsText(totalSeconds / (done + failed));
   return [
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
-    ["slowest", `${callText(index, taskId)}${givenText(run, index)}: ${secondsText(seconds)}`],
+    [
+      "slowest",
+      `${callName(slowest, run.fromPython)}${givenText(run, index)}: ${secondsText(seconds)}`,
+    ],
   ];
 }
 
@@ -259,9 +269,10 @@ function failuresText(run: RunDescription): string {
   const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
   const shown = [...alike].slice(0, failuresShown);
   const lines = shown.map(([error, group]) => {
-    const [{ index, taskId }] = group;
-    const times = group.length === 1 ? "" : ` (${group.length} times)`;
-    return `  ${callText(index, taskId)}${givenText(run, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
+    const [first] = group;
+    const times = group.length === 1 ? "" : ` (and ${counted(group.length - 1, "more call")})`;
+    const call = callName(first, run.fromPython) + givenText(run, first.index);
+    return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);
@@ -320,7 +331,8 @@ function lookText(run: RunDescription, words: string): string {
   const acme = commandText("acme");
   const [first] = run.failures;
   const id = first?.taskId ?? first?.index;
-  const ofFailure = `to see why call ${id} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
+  const which = first && callName(first, run.fromPython);
+  const ofFailure = `to see why ${which} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
   const ofResults = `for plots and a table: ${acme} results ${words} --report (or --sort COLUMN --head 5)\n`;
   return (first === undefined ? "" : ofFailure) + (run.done + run.failed === 0 ? "" : ofResults);
 }

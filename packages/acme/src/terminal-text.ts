@@ -78,7 +78,3 @@ export const linesText = (rows: readonly (readonly string[])[]): string =>
 
 const pad = (text: string, width: number): string =>
   text + " ".repeat(Math.max(0, width - widthOf(text)));
-
-/** Names a call by its number, and also by its position among the inputs if an update has made them differ. */
-export const callText = (position: number, taskId = position): string =>
-  taskId === position ? `call ${taskId}` : `call ${taskId} at position ${position}`;

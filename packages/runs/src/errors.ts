@@ -78,8 +78,8 @@ export class NoResultError extends AcmeError {
   /** Id of the call. */
   readonly call: number;
 
-  constructor(call: number, why: string, cause?: unknown) {
-    super(`there is no result of call ${call}: ${why}`, { cause });
+  constructor(call: number, why: string, cause?: unknown, name = `call ${call}`) {
+    super(`there is no result of ${name}: ${why}`, { cause });
     this.call = call;
   }
 }

@@ -48,7 +48,7 @@ def show_calls_as_python(
         with contextlib.suppress(Exception):
             callee = writer.source(function) or name
             source = writer.call(callee, *calls.arguments(shown["position"]))
-            head = f"call {shown['id']}, "
+            head = f"{shown['name']}, "
             error.args = (str(error).replace(head + shown["text"], head + source, 1),)
 
 

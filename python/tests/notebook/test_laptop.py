@@ -54,7 +54,7 @@ class Showing(KernelTest):
             [
                 "computed 3 calls of abs; results are in out/abs.h5",
                 "to see the results: .results, .table() or .report() of the map, "
-                'or of open_run("out")',
+                'or of acme_js.open_run("out")',
             ],
         )
         self.assertEqual(self.value("[path[-4:] for path in _]"), ["0.h5", "1.h5", "2.h5"])
@@ -64,8 +64,10 @@ class Showing(KernelTest):
         self.cell("ParallelMap(invert, [1, 2], output_dir='out').compute()")
         update = "ParallelMap(invert, [0, 1, 2], output_dir='out').compute(update=True)"
         cell = self.cell(update, "MapError")
-        self.assertIn("call 2 at position 0: ZeroDivisionError", cell.shown)
-        self.assertRegex(cell.error, r"(?s)call 2, invert\(0\) at position 0 .*pmap.debug\(0\)")
+        self.assertIn("task_id 2 at results[0]: ZeroDivisionError", cell.shown)
+        self.assertRegex(cell.error, r"(?s)task_id 2 at results\[0\], invert\(0\) .*debug\(0\)")
+        missing = self.cell("open_run('out').results[0]", "AcmeError")
+        self.assertIn("no result of task_id 2 at results[0]", missing.error)
 
     def test_the_debugger_finds_the_variables_of_a_failed_call(self):
         self.cell(FAILING)

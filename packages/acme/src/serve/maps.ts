@@ -15,9 +15,8 @@ import {
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqueue";
 import type { PickledMap, ServeEvent, ServeRequest } from "@acme/protocol";
-import { shortenEnd } from "@acme/runtime/text";
+import { callName, shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "../limits.js";
-import { callText } from "../terminal-text.js";
 import type { Answers } from "./answers.js";
 
 type Request<Op> = ServeRequest & { readonly op: Op };
@@ -110,8 +109,7 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
 function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
   const { total, done, failed, failures } = report;
   const [first] = failures;
-  const text =
-    first && `${callText(first.index, first.taskId)}: ${first.error.name}: ${first.error.message}`;
+  const text = first && `${callName(first, true)}: ${first.error.name}: ${first.error.message}`;
   return {
     event: "progress",
     total,

@@ -36,7 +36,7 @@ export class PythonValues {
 
   /** @throws NoResultError */
   async at(position: number): Promise<ResultForPython> {
-    const call = await finishedCall(this.#state, position);
+    const call = await finishedCall(this.#state, position, true);
     const { written, folder } = call.result as StoredResult;
     const file = storedFile(folder, written);
     const { shapes, apart = [], types } = written;

@@ -1,6 +1,7 @@
 // Reads the results of individual calls, from their files or from the container if it has replaced them.
 
 import { type NDArray, readDataset } from "@acme/hdf5";
+import { callName } from "@acme/runtime/text";
 import { NoResultError } from "../errors.js";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import { inspectStored, storedFile } from "../files/stored-files.js";
@@ -11,12 +12,17 @@ import type { CallState, RunState, StoredResult } from "../state/run-state.js";
  *
  * @throws NoResultError unless the call is done
  */
-export async function finishedCall(state: RunState, at: number): Promise<CallState> {
+export async function finishedCall(
+  state: RunState,
+  at: number,
+  isPython = false,
+): Promise<CallState> {
   const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
   if (call.result !== undefined) return call;
   const { id, failure, broken } = call;
-  if (failure !== undefined) throw new NoResultError(id, `it failed with ${failure.error}`);
-  throw new NoResultError(id, broken ? "its file is damaged: resume the run" : "resume the run");
+  const lack = broken ? "its file is damaged: resume the run" : "resume the run";
+  const why = failure === undefined ? lack : `it failed with ${failure.error}`;
+  throw new NoResultError(id, why, undefined, callName({ index: at, taskId: id }, isPython));
 }
 
 /** Returns the shapes of a result's array outputs, by name. */

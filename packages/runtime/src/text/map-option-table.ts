@@ -95,7 +95,7 @@ const results = {
 const resources = {
   nWorkers: {
     flag: "-w, --workers <n>",
-    help: "number of workers to start",
+    help: "number of workers to start; local ones share all CPUs, so each may run several calls at once",
     parse: "count",
     python: "n_workers",
     kept: true,

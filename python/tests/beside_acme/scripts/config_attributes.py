@@ -3,7 +3,7 @@ from acme import ParallelMap
 
 
 def pair(x):
-    return np.array([x, x])
+    return np.array([x, x / 2])
 
 
 with ParallelMap(pair, [1, 2, 3], output_dir="out", result_shape=(2, None)) as pmap:

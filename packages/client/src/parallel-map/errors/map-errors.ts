@@ -52,7 +52,12 @@ export class MapError extends AcmeError {
   /** Partial results of `compute()`, with undefined (values) or null (paths) for failed calls; empty from `run()`. */
   declare readonly partial: readonly unknown[];
   /** @internal The calls as they appear in the message, so that Python can replace them with their source text. */
-  declare readonly shownCalls?: readonly { position: number; id: number; text: string }[];
+  declare readonly shownCalls?: readonly {
+    position: number;
+    id: number;
+    name: string;
+    text: string;
+  }[];
   /** Indexes of all failed calls. */
   readonly failedIndexes: readonly number[];
   /** Total number of calls. */
@@ -195,7 +200,7 @@ export class RunDetachedError extends AcmeError {
     const commands =
       `${commandText("acme")} results ${shellQuote(path)} --wait, ` +
       `or end it with ${commandText("acme")} cancel ${shellQuote(path)}`;
-    const methods = `open_run(${JSON.stringify(path)}).wait(), or end it with .cancel()`;
+    const methods = `acme_js.open_run(${JSON.stringify(path)}).wait(), or end it with .cancel()`;
     super(
       (spell) =>
         `${path} holds a detached run whose state is ${state}: ` +

@@ -9,12 +9,12 @@ import { expect, test } from "vitest";
 import { python } from "../../python/python-function.js";
 import {
   adviseReader,
-  summaryText,
   howToDebug,
   howToGoOn,
   howToSee,
   inputsText,
   storedFunctionText,
+  summaryText,
 } from "./advice.js";
 
 const f = () => 1;
@@ -55,7 +55,9 @@ test("the results are shown by a command, and in Python by a method", () => {
   expect(howToSee("/data/out", "program", "fit")).toContain(
     "results /data/out --name fit --report",
   );
-  expect(howToSee("/data/out", "python")).toMatch(/\.report\(\) .* open_run\("\/data\/out"\)$/);
+  expect(howToSee("/data/out", "python")).toMatch(
+    /\.report\(\) .* acme_js\.open_run\("\/data\/out"\)$/,
+  );
 });
 
 test.each([

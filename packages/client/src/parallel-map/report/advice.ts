@@ -21,7 +21,7 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
   const text = JSON.stringify(reader === "python" ? shortPath(folder) : folder);
   if (reader === "python") {
     const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-    return `to resume: the same map with output_dir=${text}, or open_run(${text}${which}).resume()`;
+    return `to resume: the same map with output_dir=${text}, or acme_js.open_run(${text}${which}).resume()`;
   }
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
@@ -60,7 +60,7 @@ export function howToDebug(
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {
     const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-    const run = `open_run(${JSON.stringify(shortPath(folder))}${which})`;
+    const run = `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
     return [`now or later, ${run} has wait(), table(), results and cancel()`];
   }
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
@@ -110,7 +110,7 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 export function howToSee(folder: string, reader?: Reader, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-  const run = `open_run(${JSON.stringify(shortPath(folder))}${which})`;
+  const run = `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
   return `to see the results: .results, .table() or .report() of the map, or of ${run}`;
 }
 
@@ -137,7 +137,7 @@ export function uncomparedText(results: number, reader?: Reader): string {
 }
 
 /** Makes a path relative if it lies within the directory where the user typed the command. */
-export function shortPath(path: string): string {
+function shortPath(path: string): string {
   const from = typedFolder();
   const near = from === undefined ? path : relative(from, path) || ".";
   if (near.startsWith("..")) return path;

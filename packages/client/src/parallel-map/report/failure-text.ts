@@ -3,7 +3,7 @@
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { counted } from "@acme/runtime/text";
+import { callName, counted } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
 import { messageLimits } from "./limits.js";
@@ -23,6 +23,8 @@ export interface FailedRun {
   readonly resultsContainer: string | undefined;
   /** The path of the file that lists the failures, if there is one. */
   readonly failuresFile?: string | undefined;
+  /** Whether the message is for Python, which names moved calls differently. */
+  readonly isPython?: boolean;
   /** Instructions for resuming the run, or empty if it cannot be resumed. */
   readonly howToGoOn: string;
   /** Returns instructions for debugging a call, or an empty string if that is not possible. */
@@ -31,14 +33,16 @@ export interface FailedRun {
 
 /** Formats a summary, one full example for each of the first few kinds of failure, and the next steps. */
 export function failureText({ name, count, failures, failedIndexes, ...run }: FailedRun): string {
-  const { done, resultsContainer, howToGoOn } = run;
+  const { done, resultsContainer, howToGoOn, isPython } = run;
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
   const kept = done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${where})`;
   const first = shownKinds(failures).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
-  const texts = first.map(({ group, count }) => describe(name, group[0]) + timesText(group, count));
+  const texts = first.map(
+    ({ group, count }) => describe(name, group[0], isPython) + timesText(group, count, isPython),
+  );
   const more = failedIndexes.length - first.reduce((sum, { count }) => sum + count, 0);
   const place = run.failuresFile ?? "failures and failedIndexes";
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
@@ -63,6 +67,7 @@ export function mapError(run: FailedRun): MapError {
     shownCalls: shownKinds(run.failures).map(([, [first]]) => ({
       position: first.index,
       id: first.taskId ?? first.index,
+      name: callName(first, run.isPython),
       text: callText(run.name, first),
     })),
     count: run.count,
@@ -80,26 +85,28 @@ export function kindOf({ index, taskId = index, error }: MapFailure): string {
   return words.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
 }
 
-function timesText(group: readonly MapFailure[], count: number): string {
+function timesText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
   if (count === 1) return "";
   const { indexesTold } = messageLimits;
-  const indexes = group.slice(0, indexesTold).map(({ index, taskId }) => taskId ?? index);
-  const rest = count > indexes.length ? ", …" : "";
-  return `\n  ${count} times: calls ${indexes.join(", ")}${rest}`;
+  const shown = group.slice(0, indexesTold);
+  const haveMoved = shown.some(({ index, taskId = index }) => taskId !== index);
+  const calls = haveMoved
+    ? shown.map((one) => callName(one, isPython)).join(", ")
+    : `calls ${shown.map(({ index }) => index).join(", ")}`;
+  return `\n  ${count} times: ${calls}${count > shown.length ? ", …" : ""}`;
 }
 
 const byIndex = (failures: readonly MapFailure[]): MapFailure[] =>
   failures.toSorted((a, b) => a.index - b.index);
 
-function describe(name: string, failure: MapFailure): string {
-  const { index, taskId = index, error, attempts, worker, host, jobId, logTail } = failure;
+function describe(name: string, failure: MapFailure, isPython?: boolean): string {
+  const { error, attempts, worker, host, jobId, logTail } = failure;
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
   const place = worker === "" ? "" : `on ${host}`;
-  const position = taskId === index ? "" : `at position ${index} of the inputs`;
-  const facts = [position, tries, place, job].filter((fact) => fact !== "").join(", ");
+  const facts = [tries, place, job].filter((fact) => fact !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indented(indented(logTail.trimEnd()))}`;
-  const head = `call ${taskId}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
+  const head = `${callName(failure, isPython)}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indented(stackText(error))}${log}`;
 }
 

@@ -451,6 +451,7 @@ export class MapRun<R, O extends Output = "files">
         ...this.#report.facts,
         name: this.#name,
         resultsContainer: this.resultsContainer,
+        isPython: this.#definition.options.advice === "python",
         failuresFile: this.#session?.paths.failures,
         howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
         howToDebug: (id: number, position: number) =>
