@@ -45,7 +45,7 @@ test("maps a function of a TypeScript module into one array; results tells of it
   expect(results.stderr).toMatch(
     /done +4 \(100 %\)\nfailed +0\nmissing +0\ntime .*\nslowest .*\nsize +[\d.]+ KiB/,
   );
-  expect(results.stderr).toMatch(/result_0 +4 x 2\nfor plots and a table: .* --report/);
+  expect(results.stderr).toMatch(/result_0 +4 x 2\n\nfor plots and a table: .* --report/);
   expect(results.stderr).toMatch(/\nverified: 4 files, 0 problems$/);
   const told = JSON.parse((await acme("results", "out", "--json")).stdout);
   expect(told).toMatchObject({ function: "power", calls: 4, done: 4, shape: [4, 2], failures: [] });

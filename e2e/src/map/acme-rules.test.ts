@@ -158,7 +158,6 @@ test("what is started for a map is as it was asked for, and what was found stays
     const limits = Object.values(workers).map((worker) => worker.memory_limit);
     expect(limits.map(Number)).toEqual([700_000_000, 700_000_000, 700_000_000]);
     const text = await printed(() => pids().compute({ output: "memory", nWorkers: 7 }));
-    expect(text).toContain("calls of anonymous on the current client");
     expect(text).toContain("ignored, since the current client has its workers already: nWorkers");
     expect(kept.isOpen).toBe(true);
   } finally {

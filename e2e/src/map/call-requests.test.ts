@@ -71,7 +71,8 @@ def fit(id, cpus, **others):
     write("quick", "");
     write("t.csv", table("2GB").replace("0.3", "99"));
     const { exitCode, stderr } = await acme.run(...map);
-    expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/2 of 3 .*their own request/s)]);
+    expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/kept 2 from before/)]);
+    expect((await acme.describe("out")).advice).toContain("their own request");
     const results = (await acme.table("out")).map((row) => row.result_0);
     expect(results).toEqual(["1 1 []", `${cpus} ${cpus} []`, "1 1 []"]);
   },

@@ -84,7 +84,7 @@ itInSoak("a run that is gone on with says what is there, and its bar begins ther
   expect(there).toBeLessThan(6);
   const { text, screen } = await mapIn(folder, 'outputDir: "out"');
   expect(text).toMatch(
-    new RegExp(`acme: ${there} of 6 results already exists? from an earlier run`),
+    new RegExp(`acme: computed ${6 - there} calls? of f, kept ${there} from before`),
   );
   expect(text).not.toContain("0/6");
   expect(screen.find((line) => line.includes("|#"))).toMatch(/^ 100%\|#+\| 6\/6 \[/);

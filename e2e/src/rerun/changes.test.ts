@@ -86,7 +86,7 @@ itInSoak(
     await project.fails(...mapOf("b.dat,a.dat", "--update"));
     expect(existsSync(project.path("out/sh_payload/sh_1.h5"))).toBe(true);
     expect(await project.succeeds("results", "out")).toMatch(
-      /done +1 .*call 1 \(argument_1: b\.dat\)/s,
+      /done +1 .*call 1 at results\[0\] \(argument_1: b\.dat\)/s,
     );
     project.write({ "b.dat": "5" });
     await project.succeeds("resume", "out");

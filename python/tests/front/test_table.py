@@ -175,8 +175,8 @@ class Tables(unittest.TestCase):
         with mock.patch.dict(vars(sys.modules["__main__"]), models=models, X=data, np=np):
             with self.assertRaises(MapError) as raised:
                 ParallelMap(fit, models, **others, output_dir="fits").compute(update=True)
-        call = "call 1, fit(models[0], data=X, window=(None, True), gain=np.float32(0.5))"
-        self.assertIn(call, str(raised.exception))
+        call = "fit(models[0], data=X, window=(None, True), gain=np.float32(0.5))"
+        self.assertIn(f"task_id 1 at results[0], {call}", str(raised.exception))
         self.assertIn("pmap.debug(0)", str(raised.exception))
         [failure] = json.loads(pathlib.Path("fits/failures.json").read_text())["failures"]
         self.assertIn("window=[None, True]", failure["arguments"])

@@ -81,3 +81,10 @@ test.each([
 ])("summarizes %i results, of which %i were kept", (done, resumed, text) => {
   expect(summaryText("f", { done, resumed }, `${process.cwd()}/out/f.h5`)).toBe(text);
 });
+
+test("acme debug is named only where it can make the call", () => {
+  const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
+  expect(howToDebug(17, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
+  expect(howToDebug(17, { ...run, hasStoredInputs: false }, "shell")).toBe("");
+  expect(howToDebug(17, undefined, "python", 3)).toBe("to debug: pmap.debug(3)");
+});
