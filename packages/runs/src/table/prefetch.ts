@@ -3,6 +3,9 @@
 import { closeSync, openSync, read } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { readInto } from "@acme/hdf5";
+import { groupBy, orElse } from "@acme/runtime/values";
+import { storedFile } from "../files/stored-files.js";
 import { storageLimits } from "../limits.js";
 import { forEachFile } from "../records/run-paths.js";
 import type { StoredResult } from "../state/run-state.js";
@@ -10,7 +13,7 @@ import type { StoredResult } from "../state/run-state.js";
 const readAsync = promisify(read);
 
 /**
- * Returns the bytes of those results that are small files of their own. Files that cannot be read, or have
+ * Returns the bytes of those results that are small. Files that cannot be read, or have
  * an unexpected size, are left out: the caller then opens them itself, and reports what is wrong.
  */
 export async function prefetch(
@@ -21,7 +24,31 @@ export async function prefetch(
     const content = await contentOf(result).catch(() => undefined);
     if (content?.length === result.written.bytes) contents.set(result, content);
   });
+  const packed = results.filter(({ place, written }) => place !== "container" && written.packed);
+  for (const together of groupBy(packed, ({ written }) => written.packed?.pack).values()) {
+    for (const [result, content] of orElse(() => readTogether(together), []))
+      contents.set(result, content);
+  }
   return contents;
+}
+
+/** Reads results from one pack with a single read, if they are small and close together. */
+function readTogether(
+  results: readonly [StoredResult, ...StoredResult[]],
+): [StoredResult, Buffer][] {
+  const startOf = ({ written }: StoredResult) => written.packed?.at ?? 0;
+  const endOf = (result: StoredResult) => startOf(result) + result.written.bytes;
+  const start = Math.min(...results.map(startOf));
+  const length = Math.max(...results.map(endOf)) - start;
+  if (length > results.length * storageLimits.smallBytes) return [];
+  const [{ folder, written }] = results;
+  const bytes = Buffer.allocUnsafe(length);
+  readInto(storedFile(folder, written).path, start, bytes);
+  // Copy each result, so that its arrays are aligned as they would be in a file of their own.
+  return results.map((one) => [
+    one,
+    Buffer.from(bytes.subarray(startOf(one) - start, endOf(one) - start)),
+  ]);
 }
 
 const isSmallFile = ({ place, written }: StoredResult): boolean =>

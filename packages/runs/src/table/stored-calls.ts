@@ -27,6 +27,7 @@ export async function finishedCall(
 
 /** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
+  if (shapes.length === 0) return new Map();
   const others = outputsApart(apart);
   const all = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`);
   const names = all.filter((name) => !Object.hasOwn(others, name));
