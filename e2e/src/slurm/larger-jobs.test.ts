@@ -1,6 +1,7 @@
 // Calls that are killed for memory or time, on a SLURM that enforces both: they alone get larger jobs.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -67,6 +68,25 @@ it("notices that SLURM has killed a whole job for its memory", { timeout }, asyn
   expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/call 1 failed: .*--max-mem/)]);
   expect((await acme.table("out")).map((row) => row.status)).toEqual(["done", "failed"]);
   expect(starts().length).toBeLessThanOrEqual(4);
+});
+
+it("starts the larger job although the only small job dies just after its last call", {
+  timeout,
+}, async () => {
+  const memory = ["--mem-per-call", "300MB", "--max-mem", "700MB", "-w", "1"];
+  const map = acme.run(...program, "-i", "400", "-s", "4", ...memory);
+  let said = "";
+  map.stderr.on("data", (text) => {
+    said += text;
+  });
+  await expect.poll(() => said, { timeout: 60_000 }).toContain("runs again in a job with");
+  // SLURM may have killed the job already.
+  await execa("scancel", ["--full", "--signal=KILL", `${starts()[0]?.[2]}`], {
+    env: farm.env,
+    reject: false,
+  });
+  await map;
+  expect(await acme.table("out")).toMatchObject([{ result_0: 400 }]);
 });
 
 it("charges the call that has taken the coordinator's job along", { timeout }, async () => {

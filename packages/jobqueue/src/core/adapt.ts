@@ -10,6 +10,7 @@ import type { AdaptRules } from "./limits.js";
 import {
   type Adapting,
   countSlots,
+  hasPlace,
   isBusyFinishing,
   isLive,
   type ReconcileState,
@@ -71,12 +72,22 @@ export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): v
   if (wishes.length > rules.waitCount) wishes.shift();
   // Once submissions have been given up, the target cannot exceed the jobs that exist.
   if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
+  if (state.servesMap) dropUnreplaced(turn, rules);
   // Add the jobs that are finishing calls near their time limit, as the scheduler's target excludes those
   // calls.
   const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
   const total = Math.max(wish, Math.min(jobs + finishing, rules.maximumJobs));
   if (total >= state.wantedJobs) growTo(turn, adapting, total);
   else shrinkTowards(turn, adapting, wish);
+}
+
+/**
+ * Lowers the target by the jobs that have ended and that the maximum forbids replacing. They would otherwise
+ * count against the map's limit on workers forever, and its clusters of other job sizes would get none.
+ */
+function dropUnreplaced(turn: Turn, { maximumJobs }: AdaptRules): void {
+  const possible = Math.max(maximumJobs, countSlots(turn.state.slots, hasPlace));
+  if (turn.state.wantedJobs > possible) want(turn, possible, "adapt");
 }
 
 function growTo(turn: Turn, adapting: Adapting, wish: number): void {

@@ -72,6 +72,22 @@ it.each([
   expect(see({ occupancyS: 0 }).submit).toHaveLength(jobs);
 });
 
+it("gives up the place of a failed job that a lowered maximum does not allow it to replace", () => {
+  const { bench, ref } = busyJob();
+  const limit = (maximumJobs: number) => {
+    bench.do({ type: "adapt", rules: { ...adaptDefaults, maximumJobs } });
+    return bench.do({ type: "wished", workers: 1 });
+  };
+  bench.do({ type: "serve-map" });
+  limit(0);
+  expect(bench.state.wantedJobs).toBe(1);
+  bench.say(ref, { state: "ended", outcome: "failed" });
+  bench.poll();
+  bench.do({ type: "wished", workers: 0 });
+  expect(bench.state.wantedJobs).toBe(0);
+  expect(limit(1).submit).toHaveLength(1);
+});
+
 it("retires a worker that was warned, although its job has been extended since", () => {
   expect(busyJob().see({ status: "finishing" }).retire).toMatchObject([{ untaken: "wait" }]);
 });
