@@ -57,5 +57,5 @@ it("keeps the ints of an earlier run on resume, and corrects them on update", as
   expect((await acme.run("results", "kinds", "--table")).stdout).toMatch(/^\d,1\.0,2,float,/m);
   // From now on a type is part of the inputs.
   expect((await acme.run("resume", "kinds")).exitCode).toBe(0);
-  expect((await map("0.5,1,2")).stderr).toContain("2 new inputs");
+  expect((await map("0.5,1,2")).stderr).toContain("2 earlier inputs added again");
 });

@@ -144,7 +144,7 @@ describe("the wheel", { timeout: installingMs }, () => {
     const { stdout } = await wheel(["results", "out", "--wait", "--table"]);
     expect(stdout.match(/^\d,\d,\d+,done,/gm)).toHaveLength(4);
     const log = readFileSync(join(cwd, "out/.acme/coordinator.log"), "utf8");
-    expect(log).toContain("acme status");
+    expect(log).toContain("to see the results: acme results");
     expect(log).not.toContain("npx");
   });
 
