@@ -1,6 +1,6 @@
 // A map of the command line whose later calls wait until a test lets them go on, so that the test can open
 // its dashboard first.
-import { readdirSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { expect } from "vitest";
 import { command, type Running, startMs, TestFolder } from "../commands/processes.js";
 
@@ -15,14 +15,10 @@ export async function fit(x) {
 export class WatchedMap implements AsyncDisposable {
   readonly folder = new TestFolder();
   readonly running: Running;
-  #said = "";
 
   constructor(...flags: string[]) {
     writeFileSync(this.folder.file("fit.mjs"), source(this.folder.file("go")));
     this.running = this.acme("map", "fit.mjs#fit", "-i", "0:6", "-o", "out", ...flags);
-    this.running.stderr?.on("data", (text) => {
-      this.#said += text;
-    });
   }
 
   acme(...words: string[]): Running {
@@ -31,11 +27,16 @@ export class WatchedMap implements AsyncDisposable {
 
   /** Of an attached map, once the first two calls are done. */
   async link(): Promise<string> {
-    const address = () => /status (tls:\S+) prints/.exec(this.#said)?.[1];
+    const address = () => / status (tls:\S+)/.exec(this.#log())?.[1];
     await expect.poll(address, { timeout: startMs }).toBeDefined();
     const { stdout } = await this.acme("status", address() as string);
     await this.begun();
     return String(stdout);
+  }
+
+  #log(): string {
+    const name = readdirSync(this.folder.file("out")).find((one) => one.endsWith(".log"));
+    return readFileSync(this.folder.file(`out/${name}`), "utf8");
   }
 
   async begun(): Promise<void> {
