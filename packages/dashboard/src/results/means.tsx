@@ -149,7 +149,10 @@ function curvesChart(
     x: isNumeric ? x.numbers?.[one.at] : String(x.values[one.at]),
     colour: colour?.at(one.at),
   }));
-  const { axis, marginPx, overhangPx } = levelAxis(isNumeric ? [] : x.levels.map(String), width - 80);
+  const { axis, marginPx, overhangPx } = levelAxis(
+    isNumeric ? [] : x.levels.map(String),
+    width - 80,
+  );
   const stroke = colour ? "colour" : "var(--done)";
   const marks = (second?.levels ?? [undefined]).flatMap((level, k, all) => {
     const own = points.filter(({ at }) => second?.values[at] === level);
@@ -168,7 +171,10 @@ function curvesChart(
     ];
   });
   return {
-    height: 300 + marginPx, marginLeft: Math.max(56, overhangPx), marginTop: 26, marginBottom: marginPx,
+    height: 300 + marginPx,
+    marginLeft: Math.max(56, overhangPx),
+    marginTop: 26,
+    marginBottom: marginPx,
     x: {
       ...{ label: x.name, labelArrow: false, labelOffset: marginPx - 6, inset: 20 },
       ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
@@ -192,10 +198,13 @@ function rowsChart(
   width: number,
 ): Plot.PlotOptions {
   const place = { x: "value", y: "y" };
-  const chars = Math.min(Math.floor(width / 2 / charPx), Math.max(0, ...shown.map(({ y }) => y.length)));
+  const chars = Math.min(
+    Math.floor(width / 2 / charPx),
+    Math.max(0, ...shown.map(({ y }) => y.length)),
+  );
   return {
     marginLeft: chars * charPx + 16,
-marginBottom: 42,
+    marginBottom: 42,
     x: scaleOf(summary),
     y: {
       label: null,
@@ -206,7 +215,10 @@ marginBottom: 42,
       Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),
       Plot.dot(shown, { ...place, fill: "var(--done)", r: 3.5 }),
       Plot.text(shown, { ...place, ...starLook, dx: 9 }),
-      Plot.text(shown.filter(({ value }) => Number.isNaN(value)), { y: "y", frameAnchor: "left", ...starLook }),
+      Plot.text(
+        shown.filter(({ value }) => Number.isNaN(value)),
+        { y: "y", frameAnchor: "left", ...starLook },
+      ),
       Plot.tip(shown, Plot.pointer({ ...place, title: "title" })),
     ],
   };
