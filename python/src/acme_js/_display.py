@@ -74,6 +74,9 @@ class Display:
 
     def update(self, progress: dict[str, Any]) -> None:
         before, self.progress = self.progress, progress
+        # Counts that looked final change again if failed calls are retried.
+        if any(progress.get(key) != before.get(key) for key in ("done", "failed")):
+            self._has_final_line = False
         titles = {"note": "", "firstFailure": "failed: "}
         if self._on_terminal:
             titles = {"dashboard": "dashboard: ", **titles}

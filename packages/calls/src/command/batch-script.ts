@@ -53,7 +53,7 @@ export interface BatchScript extends ScriptJobShape {
   /** The variables with the job's id that the script reads. Outside of a job, each call gets its own value. */
   readonly jobIdVariables: readonly string[];
   /** The variables with a scratch folder that it reads. Outside of a job, each call gets its own folder. */
-  readonly scratchVariables: readonly string[];
+  readonly scratchVariables?: readonly string[];
   /** Hashes of the values that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
@@ -75,7 +75,7 @@ export function scriptWords(script: BatchScript, args: readonly string[], own: E
   // Linux passes the rest of the `#!` line as one argument.
   const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
   const scratch = join(copyFolder, "scratch");
-  if (script.scratchVariables.length > 0) mkdirSync(scratch);
+  if (script.scratchVariables?.length) mkdirSync(scratch);
   const env = environmentOf(script, own, scratch);
   return { program, args: [...(option ? [option] : []), copy, ...args], env, copyFolder };
 }
@@ -85,7 +85,7 @@ function environmentOf(script: BatchScript, own: Environment, scratch: string): 
   const { always, inJob, locally } = script.variables;
   if (job) return { ...inherited, ...inJob, ...always, ...own };
   const ids = script.jobIdVariables.map((name) => [name, localJobId(script, own)]);
-  const folders = script.scratchVariables.map((name) => [name, scratch]);
+  const folders = (script.scratchVariables ?? []).map((name) => [name, scratch]);
   return {
     ...inherited,
     ...locally,

@@ -79,7 +79,13 @@ test.each([
   [5, 3, "computed 2 calls of f, kept 3 from before; results are in out/f.h5"],
   [1, 1, "the result already exists in out/f.h5"],
 ])("summarizes %i results, of which %i were kept", (done, resumed, text) => {
-  expect(summaryText("f", { done, resumed }, `${process.cwd()}/out/f.h5`)).toBe(text);
+  expect(summaryText("f", { done, resumed, failed: 0 }, `${process.cwd()}/out/f.h5`)).toBe(text);
+});
+
+test("does not claim that all results exist if the remaining calls have failed again", () => {
+  expect(summaryText("f", { done: 3, resumed: 3, failed: 1 }, "/data/f.h5")).toBe(
+    "computed 0 calls of f, kept 3 from before; results are in /data/f.h5",
+  );
 });
 
 test("acme debug is named only where it can make the call", () => {

@@ -163,11 +163,11 @@ export function adviseReader<T>(error: T, reader: Reader): T {
 /** Says what a session has computed and kept, and where the results are. */
 export function summaryText(
   name: string,
-  { done, resumed }: { readonly done: number; readonly resumed: number },
+  { done, resumed, failed }: Readonly<Record<"done" | "resumed" | "failed", number>>,
   path: string,
 ): string {
   const where = shortPath(path);
-  if (resumed > 0 && done === resumed) {
+  if (resumed > 0 && done === resumed && failed === 0) {
     const all = done === 1 ? "the result already exists" : `all ${done} results already exist`;
     return `${all} in ${where}`;
   }
