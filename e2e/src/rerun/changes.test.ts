@@ -296,13 +296,18 @@ test("a plan says that it has found no code to watch", async () => {
 });
 
 test("a needed file that changes during a detached run is reported by results and --then", async () => {
-  // The second call corrects the file that the first one has read.
-  const project = new Project({ ...data, "fit.sh": "cat $1.dat; [ $1 = a ] || echo 100 > a.dat" });
+  // The calls run concurrently, so the second one waits for the first to read the file before it corrects it.
+  const fit = `cat $1.dat
+if [ $1 = a ]; then echo a > "$CALLS"; exit; fi
+until [ -s "$CALLS" ]; do sleep 0.1; done
+echo 100 > a.dat`;
+  const project = new Project({ ...data, "fit.sh": fit });
   const more = ["--needs", "{0}.dat", "--detach", "--then", "cat > summary"];
   await project.succeeds(...mapOf("a,b", ...more));
   const warning = "some results are outdated (a.dat changed: call 0)";
   expect(await project.succeeds("results", "out", "--wait")).toContain(warning);
   expect(readFileSync(project.path("summary"), "utf8")).toContain(warning);
+  expect(await resultsOf(project)).toEqual([1, 2]);
 });
 
 test.each([
