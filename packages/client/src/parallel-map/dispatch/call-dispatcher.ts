@@ -11,7 +11,7 @@ import {
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
 import { type CallUsage, otherTaskId, taskIdAt, type WrittenResult } from "@acme/runs";
-import { formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
+import { callName, formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { BatchJobs } from "../../target.js";
 import {
@@ -313,8 +313,9 @@ export class CallDispatcher {
   #tellOnce(kind: string, index: number, text: string): void {
     if (this.#told.has(kind)) return;
     this.#told.add(kind);
-    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
-    this.#printer.say(`call ${id} ${text}`, "WARNING");
+    const taskId = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
+    const isPython = this.#definition.options.advice === "python";
+    this.#printer.say(`${callName({ index, taskId }, isPython)} ${text}`, "WARNING");
   }
 
   /**

@@ -54,7 +54,6 @@ export class MapError extends AcmeError {
   /** @internal The calls as they appear in the message, so that Python can replace them with their source text. */
   declare readonly shownCalls?: readonly {
     position: number;
-    id: number;
     name: string;
     text: string;
   }[];

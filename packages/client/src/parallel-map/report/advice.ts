@@ -20,11 +20,16 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
   }
   const text = JSON.stringify(reader === "python" ? shortPath(folder) : folder);
   if (reader === "python") {
-    const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-    return `to resume: the same map with output_dir=${text}, or acme_js.open_run(${text}${which}).resume()`;
+    return `to resume: the same map with output_dir=${text}, or ${openRunText(folder, name)}.resume()`;
   }
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
+}
+
+/** Returns the Python expression that opens a run. `name` is as for {@link howToGoOn}. */
+function openRunText(folder: string, name?: string): string {
+  const which = name === undefined ? "" : `, ${nameText(name, "python")}`;
+  return `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
 }
 
 /** The facts about a run that are needed to suggest `acme debug`. */
@@ -59,9 +64,7 @@ export function howToDebug(
 /** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link howToGoOn}. */
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {
-    const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-    const run = `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
-    return [`now or later, ${run} has wait(), table(), results and cancel()`];
+    return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   const run = `${reader === "shell" ? asTyped(folder) : shellQuote(folder)}${which}`;
@@ -109,9 +112,7 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 /** Returns instructions for viewing the results of a run. `name` is as for {@link howToGoOn}. */
 export function howToSee(folder: string, reader?: Reader, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
-  const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-  const run = `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
-  return `to see the results: .results, .table() or .report() of the map, or of ${run}`;
+  return `to see the results: .results, .table() or .report() of the map, or of ${openRunText(folder, name)}`;
 }
 
 /** Explains that the function stored with the run is used, regardless of later edits to its file. */

@@ -66,7 +66,6 @@ export function mapError(run: FailedRun): MapError {
     failedIndexes: run.failedIndexes.toSorted((a, b) => a - b),
     shownCalls: shownKinds(run.failures).map(([, [first]]) => ({
       position: first.index,
-      id: first.taskId ?? first.index,
       name: callName(first, run.isPython),
       text: callText(run.name, first),
     })),
