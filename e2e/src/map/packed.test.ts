@@ -42,7 +42,10 @@ it("keeps results, failures and logs of programs when its coordinator changes", 
     .toMatchObject({ done: 2, failed: 1 });
   process.kill(JSON.parse(acme.lines("out/.acme/detached-state.json")[0] ?? "{}").pid, "SIGKILL");
   rmSync(join(acme.cwd, "holds.3"));
-  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
+  const summary = await acme.run("results", "out", "--wait");
+  expect(summary.exitCode).toBe(1);
+  expect(summary.stderr).toMatch(/^call +argument_1 +result_0 .*^ +3 +3 +9\s/ms);
+  expect(summary.stderr).toContain("\n    began 2\n");
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual([0, 1, null, 9]);
   expect((await acme.run("log", "out", "2")).stdout).toMatch(/^began 2\nCommandFailedError: /);
   const files = ["sh_payload", ".acme/logs"].flatMap((folder) =>

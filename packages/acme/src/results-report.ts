@@ -272,12 +272,20 @@ function failuresText(run: RunDescription): string {
     const [first] = group;
     const times = group.length === 1 ? "" : ` (and ${counted(group.length - 1, "more call")})`;
     const call = callName(first, run.fromPython) + givenText(run, first.index);
-    return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n`;
+    return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n${lastOutputText(first.error)}`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);
   const rest = more > 0 ? `  and ${more} more, see ${place}\n` : "";
   return `failures:\n${lines.join("")}${rest}`;
+}
+
+/** Returns the last line that a failed program printed, which usually names the cause. */
+function lastOutputText(error: string): string {
+  const [heading, ...output] = error.trimEnd().split("\n");
+  const line = output.at(-1);
+  if (line === undefined || !heading?.endsWith("last output:")) return "";
+  return `    ${shortenEnd(visible(line), commandLimits.errorChars)}\n`;
 }
 
 const adviceText = (run: RunDescription, words: string): string =>
