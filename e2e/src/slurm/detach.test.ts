@@ -337,7 +337,9 @@ it("has a background process with --coordinator here, and when no call is left",
   await expectFinished(4);
   expect(coordinator().job).toBeUndefined();
   const again = await acme.run(...map(4, 0));
-  expect(again.stderr).toMatch(/submitted 0 calls of sh; a background process on /);
+  expect(again.stderr).toContain(
+    "submitted 0 calls of sh, kept 4 from before; a background process on ",
+  );
   await expectFinished(4);
 });
 
