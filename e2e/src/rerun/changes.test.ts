@@ -289,6 +289,14 @@ test("a folder among the fixed words of a command is input, unless the calls fil
   expect(await resultsOf(project)).toEqual([10, 2]);
 });
 
+itInSoak("the warning about a killed call gives its position after an update", async () => {
+  const project = new Project({ "fit.sh": "[ $1 != 2 ] || kill -KILL $$; echo $1" });
+  await project.succeeds(...mapOf("1"));
+  expect(await project.fails(...mapOf("2,1", "--update"))).toContain(
+    "call 1 at results[0] was killed, probably out of memory",
+  );
+});
+
 test("a plan says that it has found no code to watch", async () => {
   const plan = await new Project().plan("map", "-c", "seq {0}", "-i", "1,2", "-o", "out");
   expect(plan.watched).toEqual(["arguments", "the command line"]);
