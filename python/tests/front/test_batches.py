@@ -14,6 +14,9 @@ from acme_js import ParallelMap
 
 cloudpickle.register_pickle_by_value(sys.modules[__name__])
 CALLS = 400
+# Calls are batched once their duration is known. If Python is slow to start, a map of this size has
+# sent them all singly by then, unless a limit on the tasks in flight holds them back.
+BATCHED = {"parallelism": 2}
 
 
 def note(name, x):
@@ -44,7 +47,7 @@ class Batches(unittest.TestCase):
             return x // (x != 250), batch_size()
 
         pmap = ParallelMap(f, range(CALLS), output_dir="charged", verbose=False)
-        pmap.compute(time_limit=3, retries=0, on_error="continue")
+        pmap.compute(time_limit=3, retries=0, on_error="continue", **BATCHED)
         table = pmap.table()
         done = table[table["status"] == "done"]
         self.assertEqual(sorted({*range(CALLS)} - {*done["call"]}), [150, 201, 250])
@@ -66,7 +69,7 @@ class Batches(unittest.TestCase):
         self.assertEqual(list(pmap.results), list(range(CALLS)))
 
     def test_a_process_is_replaced_in_the_middle_of_a_task(self):
-        pmap = ParallelMap(lambda x: note("replaced", x) or os.getpid(), range(CALLS))
+        pmap = ParallelMap(lambda x: note("replaced", x) or os.getpid(), range(CALLS), **BATCHED)
         pids = pmap.compute(calls_per_process=77, write_worker_results=False, verbose=False)
         self.assertEqual(max(collections.Counter(pids).values()), 77)
         self.assertEqual(noted("replaced"), dict.fromkeys(range(CALLS), 1))
@@ -76,6 +79,6 @@ class Batches(unittest.TestCase):
         for path in paths:
             path.write_text("1")
         pmap = ParallelMap(lambda path: path.read_text(), paths, output_dir="read", verbose=False)
-        pmap.compute()
+        pmap.compute(**BATCHED)
         paths[222].write_text("22")
         self.assertEqual([one["calls"] for one in pmap.plan()["outdated"]], [[222]])
