@@ -14,5 +14,5 @@ export async function expectFrontTests(python: string, ...modules: string[]): Pr
     reject: false,
   });
   expect(exitCode, stderr).toBe(0);
-  expect(stderr).toMatch(/^Ran [1-9]\d* tests/m);
+  expect(stderr).toMatch(/^Ran [1-9]\d* tests? in/m);
 }
