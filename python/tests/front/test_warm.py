@@ -169,5 +169,8 @@ class Idle(InFolder):
         results(abs, range(8), n_workers=2)
         time.sleep(20)
         before = seconds()
-        time.sleep(30)
-        self.assertLess(seconds() - before, 0.3)
+        # V8 compacts each heap once it is idle, at a time of its choice. Together that takes
+        # up to a second, which would decide the outcome of a short measurement.
+        duration = 180
+        time.sleep(duration)
+        self.assertLess((seconds() - before) / duration, 0.01)
