@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it, type TestContext } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
+import { printFailureEvidence } from "./failure-evidence.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { queued } from "./user-program.js";
 
@@ -29,7 +30,8 @@ beforeEach(async (context) => {
   ];
   put("call.sh", lines.join("\n"));
 });
-afterEach(async () => {
+afterEach(async (context) => {
+  await printFailureEvidence(context, farm, acme.cwd);
   await farm.reset();
   rmSync(acme.cwd, { recursive: true, force: true });
 });
@@ -144,7 +146,7 @@ it("goes on without a suspended coordinator, which then writes nothing", {
   await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), long).toHaveLength(2);
   // The other job finishes its call and the two that had not begun.
   for (const call of [0, 1]) rmSync(join(acme.cwd, `holds.${call}`));
-  await expect.poll(async () => (await acme.describe("out")).done, long).toBeGreaterThan(1);
+  await expect.poll(async () => (await acme.describe("out")).done, long).toBe(3);
   await farm.run("scontrol", ["resume", job]);
   await expect.poll(() => log().join("\n"), soon).toMatch(/another has taken over/);
   await expectFinished(4);

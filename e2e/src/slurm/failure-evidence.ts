@@ -2,12 +2,23 @@
 // cleanup removes the jobs and logs that would.
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { TestContext } from "vitest";
 import type { SlurmFarm } from "./farm.js";
 
 const linesPerLog = 40;
 
+/** Prints the evidence if the test has failed. Call it before the cleanup; `onTestFailed` would run too late. */
+export async function printFailureEvidence(
+  { task }: TestContext,
+  farm: SlurmFarm,
+  folder: string,
+): Promise<void> {
+  if (task.result?.state !== "fail") return;
+  process.stderr.write(`${await failureEvidence(farm, folder).catch(String)}\n`);
+}
+
 /** Returns the queue, the nodes, the processes, and the end of the controller's log and of those in `folder`. */
-export async function failureEvidence(farm: SlurmFarm, folder: string): Promise<string> {
+async function failureEvidence(farm: SlurmFarm, folder: string): Promise<string> {
   const output = async (file: string, ...args: string[]): Promise<string> =>
     `--- ${file}\n${await farm.run(file, args).catch(String)}`;
   const names = await readdir(folder, { recursive: true });
@@ -19,7 +30,7 @@ export async function failureEvidence(farm: SlurmFarm, folder: string): Promise<
     endOfLog(`${farm.env.ACME_FARM_DIR}/log/slurmctld.log`),
     ...logs.map((name) => endOfLog(join(folder, name))),
   ]);
-  return sections.join("\n");
+  return [...sections, `--- files in ${folder}`, ...names].join("\n");
 }
 
 async function endOfLog(path: string): Promise<string> {

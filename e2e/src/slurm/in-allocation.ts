@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { readResults } from "@acme/client";
 import { execa } from "execa";
 import type { TestContext } from "vitest";
-import { failureEvidence } from "./failure-evidence.js";
+import { printFailureEvidence } from "./failure-evidence.js";
 import { slurmFarm } from "./farm.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
@@ -15,10 +15,7 @@ export async function allocationPlace(context: TestContext) {
   const farm = await slurmFarm(context);
   const cwd = mkdtempSync(join(farm.shared, "allocation-"));
   context.onTestFinished(async () => {
-    // `onTestFailed` would run after this cleanup.
-    if (context.task.result?.state === "fail") {
-      process.stderr.write(`${await failureEvidence(farm, cwd).catch(String)}\n`);
-    }
+    await printFailureEvidence(context, farm, cwd);
     await farm.reset();
     rmSync(cwd, { recursive: true, force: true });
   });

@@ -233,6 +233,7 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
   return null;
 }
 
+export { holdsClientsBack } from "./engine/recovery.js";
 export { getMetadata } from "./features/coordination/metadata.js";
 export { keyNamed, taskDetails, workerDetails } from "./features/observe/details.js";
 export { dump, explain } from "./features/observe/explain.js";

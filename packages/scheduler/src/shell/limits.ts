@@ -7,6 +7,8 @@ export const shellLimits = Object.freeze({
   backlogBytes: MiB,
   /** The send queue limit for a worker without a memory limit. Other workers use their memory limit. */
   unlimitedWorkerQueueBytes: 65_536 * MiB,
+  /** How often a waiting request checks whether a restarted scheduler has read its clients' messages. */
+  settlingPollMs: 100,
   /** Peers asked at once for the values of one gather. */
   gatherPeers: 64,
   /** Keys asked of one peer in one message, so that no reply grows without bound. */

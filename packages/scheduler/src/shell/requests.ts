@@ -1,6 +1,7 @@
 // The scheduler's RPC handlers, one per op. Reads are answered by core/view.ts, changes are posted as
 // events to the scheduler's state machine (the "core"), and data transfers are forwarded to workers. No
 // handler modifies the state directly.
+import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcContext, RpcHandler, RpcReply } from "@acme/comm";
 import {
   type ClientId,
@@ -62,7 +63,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     get_task_status: (r) => view.taskStatus(state, r.keys),
     get_story: (r) => view.getStory(state, r.keys_or_stimuli) as object,
     explain: (r) => view.explain(state, taskKey(r.key)),
-    adaptive_target: (r) => adaptiveTarget(shell, r),
+    adaptive_target: (r, c) => adaptiveTarget(shell, r, c),
     worker_sights: (r) => view.workerSights(state, r.version),
     longest_calls: (r) => view.longestCalls(state, r.map),
     running_tasks: () => view.runningTasks(state),
@@ -222,9 +223,18 @@ function getMetadata(shell: ShellContext, request: Request<"get_metadata">): Rpc
   throw new PythonNamedError("KeyError", String(keys.find((_, at) => isMissing(at))));
 }
 
-function adaptiveTarget(shell: ShellContext, request: Request<"adaptive_target">): RpcReply {
+async function adaptiveTarget(
+  shell: ShellContext,
+  request: Request<"adaptive_target">,
+  { signal }: RpcContext,
+): Promise<RpcReply> {
   const { target_duration, key, nthreads, lang, jobs } = request;
   const targetDurationMs = durationMs(target_duration);
+  // After a restart the scheduler looks idle until it has read its clients' graphs. An answer before that
+  // would make a cluster give up jobs that it needs.
+  while (view.holdsClientsBack(shell.state)) {
+    await sleep(shellLimits.settlingPollMs, undefined, { signal });
+  }
   return view.adaptiveTarget(shell.state, { targetDurationMs, key, nthreads, lang, jobs });
 }
 

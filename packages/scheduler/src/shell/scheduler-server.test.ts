@@ -78,6 +78,37 @@ it("answers an adaptive cluster's queries in Dask's format", async () => {
   await expect(ask({ ...close, key: "colour" })).rejects.toThrow(/key/);
 });
 
+it("counts the tasks that wait for the previous scheduler's workers in the adaptive target", async () => {
+  const worker = await connect(scheduler.address);
+  // The second worker never returns.
+  worker.send({ ...registration("tcp://127.0.0.1:11", "one"), workers: 2 });
+  await worker.read();
+  const client = await connect(scheduler.address);
+  client.send({ op: "register-client", reply: false, client: "c", acme: 1 });
+  await client.read();
+  const keys = ["f-0", "f-1", "f-2"];
+  const emptyRows = Serialized.acme([new Uint8Array(4 * (keys.length + 1)), new Uint8Array(0)]);
+  const graph = {
+    templates: [{ id: "f", name: "f", body: Serialized.acme([]), dependencies: [] }],
+    keys,
+    external: [],
+    template_of: 0,
+    slab_tasks: keys.length,
+    items: emptyRows,
+    buffers: null,
+    buffer_of: new Map(),
+    dependencies: emptyRows,
+    desired: [0, 1, 2],
+    constraints: [],
+    constraint_of: -1,
+    retries: 0,
+    user_priority: 0,
+  };
+  client.send([{ op: "update-graph", keys: [], sequence: 0, graph }]);
+  const request = { op: "adaptive_target", target_duration: "1ms" };
+  expect(await pool.call(scheduler.address, request)).toBe(3);
+});
+
 it("answers a registration before anything else on its link", async () => {
   await quietWorker("one");
   const { reply } = await quietWorker("other");

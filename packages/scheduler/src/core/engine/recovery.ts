@@ -9,7 +9,7 @@ import { coreLimits } from "../limits.js";
 import { bornInMemory } from "./create-task.js";
 import { rareOf, type Task, type WorkerState } from "./model.js";
 import { addReplica, setBytes } from "./replicas.js";
-import type { HeldValue, Recovery } from "./state.js";
+import type { EngineState, HeldValue, Recovery } from "./state.js";
 import { changeState, touch } from "./task-states.js";
 import { freeKey, type Turn, wakeBy } from "./turn.js";
 
@@ -29,11 +29,15 @@ export function beginSettling(turn: Turn): void {
 export const hasPredecessor = ({ state }: Turn): boolean =>
   state.settings.succeeds || state.recovery.settledAtMs > 0;
 
+/** Checks whether client messages were still held back in the last step, so that the workload is not known yet. */
+export const holdsClientsBack = ({ nowMs, recovery }: EngineState): boolean =>
+  nowMs < recovery.settledAtMs;
+
 /** Checks whether client messages must still wait, and if so schedules a step for the deadline. */
 export function isSettling(turn: Turn): boolean {
   const { recovery, workers } = turn.state;
   const { met, workersBefore } = recovery;
-  if (turn.nowMs >= recovery.settledAtMs) return false;
+  if (!holdsClientsBack(turn.state)) return false;
   const areHere = workersBefore > 0 && met.size >= workersBefore;
   // Also wait for workers that have registered but cannot resume their tasks yet.
   if (areHere && ![...workers.values()].some((worker) => worker.broughtRuns.length > 0)) {
