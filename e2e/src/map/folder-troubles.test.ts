@@ -93,6 +93,19 @@ test("a folder that is deleted ends the run soon", async () => {
   expect(calls).toBeLessThan(400);
 });
 
+test("a moved folder does not reappear when a call prints", async () => {
+  const parent = temporaryFolder();
+  const outputDir = join(parent, "out");
+  const move = (folder: string) => {
+    process.getBuiltinModule("node:fs").renameSync(folder, `${folder}-moved`);
+    console.log("converged");
+    return 1;
+  };
+  const computing = new ParallelMap(move, [outputDir]).compute({ ...here(), outputDir });
+  await expect(computing).rejects.toThrow(/deleted or moved|check that its folder exists/);
+  expect(readdirSync(parent)).toEqual(["out-moved"]);
+});
+
 test("a folder that may not be written to is refused before anything is started", async (context) => {
   if (process.getuid?.() !== 0) skipWithReason(context, "becoming another user needs root", "");
   const folder = temporaryFolder();

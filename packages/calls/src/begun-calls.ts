@@ -2,10 +2,10 @@
 // run. The run's coordinator may be killed along with a call that exhausts the job's memory, or be
 // suspended with the job. The next coordinator then learns from the notes which calls were running.
 
-import { fdatasync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { fdatasync, openSync, readFileSync, writeSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { threadId } from "node:worker_threads";
-import { namesInSync } from "@acme/runtime/files";
+import { makeSubfolder, namesInSync } from "@acme/runtime/files";
 
 /** The variable that holds the folder for the notes. A job's launcher sets it for the worker. */
 export const begunCallsVariable = "ACME_BEGUN_CALLS";
@@ -42,7 +42,8 @@ export function noteBegun(taskId: number): void {
   if (folder === undefined || descriptor === null) return;
   try {
     if (descriptor === undefined) {
-      mkdirSync(folder, { recursive: true });
+      makeSubfolder(dirname(folder));
+      makeSubfolder(folder);
       descriptor = openSync(join(folder, `${process.pid}-${threadId}`), "w");
     }
     writeSync(descriptor, String(taskId).padEnd(noteChars), 0);

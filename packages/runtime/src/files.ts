@@ -15,6 +15,7 @@ import {
   type Dirent,
   fstatSync,
   lstatSync,
+  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
@@ -226,6 +227,20 @@ export function entriesIn(folder: string): FolderEntry[] {
     const found = entryAt(join(folder, name));
     return found === undefined ? [] : Object.assign(found, { name });
   });
+}
+
+/**
+ * Creates a folder unless it exists, but not its parents. A run folder that the user has moved or deleted must not
+ * reappear.
+ *
+ * @throws errors of the file system
+ */
+export function makeSubfolder(path: string): void {
+  try {
+    mkdirSync(path);
+  } catch (error) {
+    if (systemCodeOf(error) !== "EEXIST") throw error;
+  }
 }
 
 /** Deletes a file if it exists, and throws on failure. Use this where a leftover file would be misleading. */

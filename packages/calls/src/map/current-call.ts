@@ -1,7 +1,7 @@
 // Provides the context of the running call, and captures its output as its log. Each async chain sees its
 // own context, even if a call that timed out keeps running alongside the next one.
 
-import { closeSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
@@ -10,6 +10,7 @@ import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
 import { appendLog, attemptHeading, type LogPacks, restartHeading } from "@acme/runs/write";
+import { makeSubfolder } from "@acme/runtime/files";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { callLimits } from "../limits.js";
 import { seed31Of, seedOf } from "../seeds.js";
@@ -252,6 +253,6 @@ class CallLog {
 }
 
 function openLog(path: string): number {
-  mkdirSync(dirname(path), { recursive: true });
+  makeSubfolder(dirname(path));
   return openSync(path, "a");
 }

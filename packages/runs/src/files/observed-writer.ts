@@ -1,10 +1,10 @@
 // Appends a worker thread's observations to that thread's own file in `.acme/.observed/`.
 
 import { randomUUID } from "node:crypto";
-import { closeSync, fdatasyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
+import { closeSync, fdatasyncSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeError } from "@acme/hdf5";
-import { systemCodeOf, unlessGone } from "@acme/runtime/files";
+import { makeSubfolder, unlessGone } from "@acme/runtime/files";
 import type { ObservedLine } from "../core/observed-lines.js";
 
 /** This thread's file name. The prefix sorts it after the files with merged, earlier observations. */
@@ -43,11 +43,6 @@ function openOwn(folder: string): number {
   } catch (error) {
     unlessGone(error);
   }
-  try {
-    // Not recursive, so that a deleted run folder is not recreated.
-    mkdirSync(folder);
-  } catch (error) {
-    if (systemCodeOf(error) !== "EEXIST") throw error;
-  }
+  makeSubfolder(folder);
   return openSync(path, "a");
 }

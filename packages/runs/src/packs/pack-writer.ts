@@ -2,10 +2,10 @@
 // are never overwritten, and after any failure the writer starts a new pack.
 
 import { randomBytes } from "node:crypto";
-import { closeSync, fdatasyncSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { closeSync, fdatasyncSync, fstatSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { syncFolder, writeError } from "@acme/hdf5";
-import { cleanUpSync, statNow, systemCodeOf } from "@acme/runtime/files";
+import { cleanUpSync, makeSubfolder, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { packLimits, storageLimits } from "../limits.js";
 import { encodeHead, packFile, type RecordHead } from "./pack-format.js";
@@ -124,12 +124,7 @@ export class PackWriter {
     const { folder, name } = this.#place;
     const file = packFile(name, randomBytes(8).toString("hex"));
     this.#pack = { file, size: 0, isNameSynced: false };
-    try {
-      // Not recursive, so that a deleted run folder is not recreated.
-      mkdirSync(folder);
-    } catch (error) {
-      if (systemCodeOf(error) !== "EEXIST") throw error;
-    }
+    makeSubfolder(folder);
     return openSync(join(folder, file), "wx");
   }
 

@@ -1,10 +1,10 @@
 // Reads and merges the workers' file observations in `.acme/.observed/`. Each worker thread appends to its
 // own file, so losing a coordinator loses no observations. The run's owner merges these files into one.
 
-import { mkdir, open, rename } from "node:fs/promises";
+import { open, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { cleanUp, namesIn, readTextNow } from "@acme/runtime/files";
+import { cleanUp, makeSubfolder, namesIn, readTextNow } from "@acme/runtime/files";
 import { Observations } from "../core/observations.js";
 import type { ObservedLine } from "../core/observed-lines.js";
 import { rerunLimits } from "../limits.js";
@@ -79,7 +79,7 @@ export async function mergeObservations(
 ): Promise<void> {
   const names = (await namesIn(observed)).filter((name) => name !== merged).sort();
   if (names.length + own.length === 0) return;
-  await mkdir(observed, { recursive: true });
+  makeSubfolder(observed);
   const taken: string[] = [];
   const all = await open(join(observed, merged), "a");
   try {

@@ -3,10 +3,9 @@
 
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { cleanUp, namesIn } from "@acme/runtime/files";
+import { cleanUp, makeSubfolder, namesIn } from "@acme/runtime/files";
 import { NoRunError } from "../errors.js";
 import { forEachFile, type RunPaths } from "./run-paths.js";
 
@@ -31,7 +30,7 @@ export function readSource(path: string): Source | undefined {
 export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
   const there = new Set(await namesIn(paths.sources));
   const missing = sources.filter(({ sha256 }) => !there.has(sha256));
-  if (missing.length > 0) await mkdir(paths.sources, { recursive: true });
+  if (missing.length > 0) makeSubfolder(paths.sources);
   await forEachFile(missing, async ({ sha256, bytes }) => {
     await publishBytes(join(paths.sources, sha256), [bytes]);
   });

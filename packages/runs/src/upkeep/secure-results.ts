@@ -1,10 +1,9 @@
 // Ensures that every result has its own file and a journal entry, so that none is lost when the container
 // is replaced or a new plan is accepted. Only the run's owner may do this.
 
-import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
-import { cleanUp, removeFile } from "@acme/runtime/files";
+import { cleanUp, makeSubfolder, removeFile } from "@acme/runtime/files";
 import { fieldsIn } from "../container/container.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
@@ -34,7 +33,7 @@ export async function secureResults(
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
   const inside = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
-  if (inside.length > 0) await mkdir(paths.payload, { recursive: true });
+  if (inside.length > 0) makeSubfolder(paths.payload);
   const restored = inside.length === 0 ? undefined : await unpackContainer(state, inside);
   let isChanged = false;
   for (const { id, newest, entry: older } of calls) {

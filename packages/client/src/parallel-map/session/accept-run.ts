@@ -2,7 +2,7 @@
 // own file and journal entry, so that the container (the HDF5 file with all results) can be replaced
 // without loss. Then the run's records are switched to the new plan.
 
-import { mkdir, rename } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import {
   acceptPlan,
   dropObjects,
@@ -13,6 +13,7 @@ import {
   type StoredRun,
   secureResults,
 } from "@acme/runs";
+import { makeSubfolder } from "@acme/runtime/files";
 import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OwnedRun } from "./open-run.js";
@@ -59,8 +60,8 @@ export async function acceptRun(
       // Not awaited: a slow home folder must not hold up the map.
       void indexRun(next);
     }
-    await mkdir(next.paths.payload, { recursive: true });
-    if (run.kept.size !== next.run.count) await mkdir(next.paths.written, { recursive: true });
+    makeSubfolder(next.paths.payload);
+    if (run.kept.size !== next.run.count) makeSubfolder(next.paths.written);
     return { journal, results, keptContainer };
   } catch (error) {
     await journal.close();

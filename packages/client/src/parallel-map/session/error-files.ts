@@ -1,10 +1,9 @@
 // Stores the error of each failed call, with its stack and arguments.
 
-import { mkdir } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
 import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
-import { removeFile } from "@acme/runtime/files";
+import { makeSubfolder, removeFile } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
 import { readJson } from "../status/records.js";
 
@@ -40,7 +39,7 @@ export class ErrorFiles {
     const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
     this.#then(async () => {
       const text = `${JSON.stringify(record, null, 2)}\n`;
-      await mkdir(this.#paths.errors, { recursive: true });
+      makeSubfolder(this.#paths.errors);
       const how = { replace: true, syncsFile: false };
       await publishBytes(this.#path(index), [Buffer.from(text)], how);
     });

@@ -73,8 +73,10 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   const packed = map.coordinator === undefined ? await packMap(map) : undefined;
   const { paths, isGuest } = await placeInFolder(map);
   refuseLinks(paths);
-  if (map.coordinator === undefined) await takeOverDetached(paths);
-  await mkdir(paths.records, { recursive: true });
+  if (map.coordinator === undefined) {
+    await takeOverDetached(paths);
+    await mkdir(paths.records, { recursive: true });
+  }
   const owner = map.coordinator?.owner ?? (await OwnerToken.claim(paths.records));
   try {
     await removeTemporaries(paths.records);

@@ -13,6 +13,7 @@ import {
   callsIn,
   dropCopied,
   FolderWatch,
+  givenFolder,
   type HashFiles,
   holdsSeveral,
   type Journal,
@@ -135,7 +136,9 @@ export class RunSession {
     const named = await mapOnDisk(definition, hashElsewhere);
     const own = ownAttributes(definition.fn, definition.inputs, definition.options);
     const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
-    const place = await makeRunFolder(outputDir);
+    // A coordinator's folder exists, unless the user has just moved or deleted it.
+    const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
+    const place = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
     const map = { ...named, folder: place };
     const starting = sessionStart(definition.coordinator?.command);
     let run: OwnedRun | undefined;
