@@ -118,6 +118,13 @@ it("averages over seeds, and draws spectra against their frequencies", async (co
   expect(await page.locator(".arrays h3").allInnerTexts()).toEqual([
     expect.stringMatching(/power .*against freqs/i),
   ]);
+  const extremes = () => textOf(page, ".extremes");
+  await page.getByLabel("Search calls").fill("eyes = open");
+  await expect.poll(extremes).toContain("Lowest mean loss: 6 ± 11 with eyes = open (3 calls)");
+  await page.getByLabel("Search calls").fill("seed > 0");
+  await expect.poll(extremes).toContain("Lowest loss: 5 in call 4");
+  expect(await textOf(page, ".plots")).toContain("These are single calls.");
+  await page.getByLabel("Search calls").fill("");
   await page.getByRole("button", { name: "Show single calls" }).click();
   expect(await textOf(page, ".extremes")).toContain("Lowest loss: 1 in call 0");
   expect(browser.complaints).toEqual([]);

@@ -107,7 +107,10 @@ const ranked = ({ settings }: Summary) =>
   settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
 
 function chartOf(summary: Summary, width: number): Plot.PlotOptions {
-  const [x, y, third] = summary.inputs.toSorted((a, b) => b.levels.length - a.levels.length);
+  // The filter may leave an input with a single value.
+  const [x, y, third] = summary.inputs
+    .filter(({ varies }) => varies)
+    .sort((a, b) => b.levels.length - a.levels.length);
   if (x === undefined || third !== undefined || (y && !isGrid(x, y)))
     return rankingChart(summary, width);
   if (y === undefined && hasLongNames(x, width)) {

@@ -9,6 +9,7 @@ import { Chart } from "./chart.js";
 import { Means, tiesText } from "./means.js";
 import { type Axes, isGrid, plotsShown, plottable, pointsShown, usualAxes } from "./plot-choice.js";
 import { heatMap, pointsChart } from "./result-charts.js";
+import { filterRepetitions } from "./row-filter.js";
 import { type Column, cellText, extremesOf, type Open, type Run } from "./run.js";
 
 interface Props {
@@ -27,14 +28,14 @@ export function Plots({ run, rows, open }: Props) {
     (): Axes[] => (x ? [second ? [x, second] : [x]] : usualAxes(run)),
     [run, x, second],
   );
+  const filteredRepetitions = useMemo(() => filterRepetitions(run, rows), [run, rows]);
   const hasResults = results[0]?.role === "result";
   // Without numeric results, this panel would only push the arrays or failures down the page.
   const isWanted = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
   if (result === undefined || !isWanted) return null;
   const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
-  // The means cover all calls, so they cannot follow the filter.
-  const repetitions =
-    result.role === "result" && !x && rows === run.rows ? run.page.repetitions : undefined;
+  const hasMeans = result.role === "result" && !x && run.page.repetitions !== undefined;
+  const repetitions = hasMeans ? filteredRepetitions : undefined;
   const means = wantsCalls ? undefined : repetitions;
   return (
     <Panel
@@ -60,6 +61,9 @@ export function Plots({ run, rows, open }: Props) {
             {means ? "Show single calls" : "Show means"}
           </button>
         </p>
+      )}
+      {hasMeans && !repetitions && (
+        <p class="soft">These are single calls. Clear the table's filter to see the means.</p>
       )}
       {means ? (
         <Means of={means} name={result.name} />

@@ -1,7 +1,7 @@
-// Filters and sorts the rows of a report, and writes them as CSV.
-import type { Cell } from "@acme/protocol/dashboard";
-import { withoutFormula } from "@acme/runtime/text";
-import { compareKeys, sortKeyOf } from "@acme/runtime/values";
+// Filters the rows of a report and the means of their settings, sorts the rows, and writes them as CSV.
+import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
+import { roundedText, withoutFormula } from "@acme/runtime/text";
+import { compareKeys, groupBy, type SortKey, sortKeyOf } from "@acme/runtime/values";
 import type { Column, Run } from "./run.js";
 
 export interface Filter {
@@ -40,7 +40,9 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
     .toLowerCase()
     .split(/\s+/)
     .filter((one) => one !== "" && one !== "and")) {
+    const typed = sortKeyOf(word);
     const has = (cell: Cell | undefined) =>
+      isShownAs(cell, typed) ||
       String(cell ?? "")
         .toLowerCase()
         .includes(word);
@@ -49,13 +51,46 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
   return tests.length === 0 ? run.rows : run.rows.filter((row) => tests.every((test) => test(row)));
 }
 
+/**
+ * Checks whether the table shows a cell as the number that was typed. People type what they see: NumPy's
+ * `logspace` gives 9.999999999999999e-6, which is shown as 1e-5 and so must not count as less than that.
+ */
+const isShownAs = (cell: Cell | undefined, typed: SortKey): boolean =>
+  typeof cell === "number" && typeof typed === "number" && Number(roundedText(cell)) === typed;
+
 function comparing({ values }: Column, sign: string, value: string): (row: number) => boolean {
   const wanted = sortKeyOf(value);
   return (row) => {
     const key = sortKeyOf(values[row]);
     if (key === null || (typeof key === "string") !== (typeof wanted === "string"))
       return sign === "!=";
-    return comparisons[sign]?.(compareKeys(key, wanted)) === true;
+    const order = isShownAs(values[row], wanted) ? 0 : compareKeys(key, wanted);
+    return comparisons[sign]?.(order) === true;
+  };
+}
+
+/**
+ * Returns the means of the settings that the filtered rows belong to. Means cover all calls of a setting, so
+ * the result is undefined if the filter keeps only some of those, or if the table is a sample.
+ */
+export function filterRepetitions(run: Run, rows: readonly number[]): Repetitions | undefined {
+  const { repetitions } = run.page;
+  if (repetitions === undefined || rows === run.rows) return repetitions;
+  const { over, inputs, calls, results } = repetitions;
+  const isSample = run.rows.length < calls.reduce((sum, count) => sum + count, 0);
+  if (isSample || rows.length === 0) return undefined;
+  const settingAt = (columns: readonly PageColumn[], at: number) =>
+    JSON.stringify(columns.map(({ values }) => values[at]));
+  const columns = inputs.map(({ name }) => run.column(name));
+  const rowsBySetting = groupBy(rows, (row) => settingAt(columns, row));
+  const kept = calls.map((_, at) => rowsBySetting.get(settingAt(inputs, at))?.length ?? 0);
+  if (kept.some((count, at) => count > 0 && count !== calls[at])) return undefined;
+  const ofKept = <T>(all: readonly T[]): T[] => all.filter((_, at) => kept[at] !== 0);
+  return {
+    over,
+    inputs: inputs.map((column) => ({ ...column, values: ofKept(column.values) })),
+    calls: ofKept(calls),
+    results: results.map(({ name, means }) => ({ name, means: ofKept(means) })),
   };
 }
 

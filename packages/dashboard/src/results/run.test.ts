@@ -3,7 +3,7 @@
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
 import { colourRange } from "./colour-scale.js";
-import { filterRows } from "./row-filter.js";
+import { filterRepetitions, filterRows } from "./row-filter.js";
 import { extremesOf, Run } from "./run.js";
 
 const column = (name: string, role: string, values: Cell[]) => ({ name, role, values });
@@ -52,4 +52,65 @@ test.each([
   ["loss <", [0, 1, 2, 3]],
 ])("the filter %s", (text, rows) => {
   expect(filterRows(run, { text, status: "" })).toEqual(rows);
+});
+
+// These are the values of `numpy.logspace(-6, -1, 6)[:3]` and `numpy.logspace(-4, 0, 9)[2:5]`.
+const logGrid = new Run({
+  columns: [
+    column("call", "fixed", [0, 1, 2]),
+    column("decay", "input", [1e-6, 9.999999999999999e-6, 1e-4]),
+    column("lr", "input", [0.001, 0.0031622776601683794, 0.01]),
+    column("status", "fixed", ["done", "done", "done"]),
+  ],
+} as unknown as ResultsPage);
+
+test.each([
+  ["decay = 1e-5", [1]],
+  ["decay != 1e-5", [0, 2]],
+  ["decay >= 1e-5", [1, 2]],
+  ["decay < 1e-5", [0]],
+  ["1e-5", [1]],
+  ["lr = 0.00316228", [1]],
+  ["lr = 0.0031622776601683794", [1]],
+  ["lr > 0.00316227", [1, 2]],
+])("the filter %s agrees with the rounded numbers in the table", (text, rows) => {
+  expect(filterRows(logGrid, { text, status: "" })).toEqual(rows);
+});
+
+function meansAfter(text: string, callsPerSetting = 2) {
+  const seeds = new Run({
+    columns: [
+      column("call", "fixed", [0, 1, 2, 3, 4, 5]),
+      column("model", "input", ["svm", "svm", "lda", "lda", "knn", "knn"]),
+      column("seed", "input", [0, 1, 0, 1, 0, 1]),
+      column("loss", "result", [1, 9, 3, 5, 6, 8]),
+      column("status", "fixed", Array(6).fill("done")),
+    ],
+    repetitions: {
+      over: ["seed"],
+      inputs: [column("model", "input", ["svm", "lda", "knn"])],
+      calls: Array(3).fill(callsPerSetting),
+      results: [{ name: "loss", means: [{ mean: 5 }, { mean: 4 }, { mean: 7 }] }],
+    },
+  } as unknown as ResultsPage);
+  const kept = filterRepetitions(seeds, filterRows(seeds, { text, status: "" }));
+  return kept?.results[0]?.means
+    .map(({ mean }, at) => [kept.inputs[0]?.values[at], mean])
+    .join(" ");
+}
+
+test.each([
+  ["", "svm,5 lda,4 knn,7"],
+  ["model != svm", "lda,4 knn,7"],
+  ["knn", "knn,7"],
+  ["seed = 0", undefined],
+  ["loss < 6", undefined],
+  ["no such word", undefined],
+])("the filter %j keeps the means %s", (text, means) => {
+  expect(meansAfter(text)).toBe(means);
+});
+
+test("the means of a sampled table are shown only without a filter", () => {
+  expect(meansAfter("", 50)).toBe("svm,5 lda,4 knn,7");
+  expect(meansAfter("knn", 50)).toBeUndefined();
 });
