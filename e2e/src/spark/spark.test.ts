@@ -4,7 +4,8 @@ import { beforeEach, it } from "vitest";
 import { computesAsLocally, withWorkers } from "./contract.js";
 import { localPlace, needSpark, sparkMs } from "./place.js";
 
-beforeEach(needSpark);
+// The first run on a machine installs PySpark, which can take longer than the default limit of a hook.
+beforeEach(needSpark, sparkMs);
 
 it("computes what a local cluster does", { timeout: 2 * sparkMs }, () =>
   withWorkers(localPlace, localPlace.most, computesAsLocally),

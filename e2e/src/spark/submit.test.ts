@@ -6,7 +6,8 @@ import { beforeEach, expect, it } from "vitest";
 import { runsUnderSubmit } from "./contract.js";
 import { localPlace, needSpark, sparkMs } from "./place.js";
 
-beforeEach(needSpark);
+// The first run on a machine installs PySpark, which can take longer than the default limit of a hook.
+beforeEach(needSpark, sparkMs);
 
 it("runs programs of spark-submit", { timeout: 2 * sparkMs }, () => runsUnderSubmit(localPlace));
 
