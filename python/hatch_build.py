@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import runpy
 import subprocess
 import tempfile
@@ -34,6 +35,10 @@ class JavaScriptHook(BuildHookInterface):
                 f"{script} is missing: this package is built in a whole clone of acme. Install "
                 "from there, or install a wheel that was built there"
             )
+        # pip isolates a build through these variables. They would keep a `node` or `npx` that is a
+        # Python script from importing its own package.
+        for name in ("PYTHONPATH", "PYTHONNOUSERSITE"):
+            os.environ.pop(name, None)
         node = runpy.run_path(str(Path(self.root, "src/acme_js/_node.py")))
         try:
             subprocess.run([node["find_node"](), script, modules], check=True)

@@ -24,8 +24,11 @@ function install() {
   // This Node need not be on the PATH, where npx and pnpm look for it.
   const PATH = [dirname(process.execPath), process.env.PATH].join(delimiter);
   const options = { cwd: root, stdio: "inherit", env: { ...process.env, PATH } };
+  // Prefer npm's own script. `bin/npx` is a link to it, which breaks if an installer makes it a copy.
+  const script = join(dirname(process.execPath), "../lib/node_modules/npm/bin/npx-cli.js");
+  const [npx, ...args] = existsSync(script) ? [process.execPath, script] : ["npx"];
   try {
-    execFileSync("npx", ["-y", "pnpm@10", "install", "--frozen-lockfile"], options);
+    execFileSync(npx, [...args, "-y", "pnpm@10", "install", "--frozen-lockfile"], options);
   } catch (error) {
     if (error.code !== "ENOENT") throw error;
     console.error(

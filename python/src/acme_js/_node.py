@@ -17,6 +17,8 @@ from typing import Literal
 OLDEST_NODE = (20, 19)
 VERSION_TIMEOUT_S = 60
 
+#: Prints Node's version and, on a second line, the path of its binary.
+_IDENTIFY = r"process.version + '\nbinary: ' + process.execPath"
 _PACKAGE = Path(__file__).resolve().parent
 _HOW_TO_INSTALL = """To get Node without root, do one of these:
   - run `conda install -c conda-forge nodejs` (or the same with mamba or micromamba)
@@ -59,14 +61,14 @@ def find_node() -> str:
         problem = "there is no `node` on the PATH or in the active environment"
     code: ErrorCode = "NODE_MISSING"
     for node in filter(None, nodes):
-        output = _version_output(node)
-        version = re.search(r"^v(\d+)\.(\d+)\.", output, re.MULTILINE)
+        output = _identify(node)
+        version = re.search(r"^v(\d+)\.(\d+)\..*", output, re.MULTILINE)
         if version is None:
-            problem, code = f"`{node} --version` gives no version: {output}", "NODE_MISSING"
+            problem, code = f"{node} does not report a version: {output}", "NODE_MISSING"
         elif (int(version[1]), int(version[2])) < OLDEST_NODE:
-            problem, code = f"{node} is {output}", "NODE_TOO_OLD"
+            problem, code = f"{node} is {version[0]}", "NODE_TOO_OLD"
         else:
-            return os.path.abspath(node)
+            return _without_wrapper(os.path.abspath(node), output[version.start() :])
     needs = "acme needs Node {}.{} or newer".format(*OLDEST_NODE)
     raise NodeError(f"{needs}, but {problem}. {_HOW_TO_INSTALL}", code)
 
@@ -95,14 +97,29 @@ def _environment_folders() -> list[str]:
     return [os.path.join(prefix, "bin") for prefix in prefixes if prefix]
 
 
+def _without_wrapper(node: str, output: str) -> str:
+    """Returns the binary that ``node`` starts, given what ``_identify`` has printed for it.
+
+    A wrapper that runs Node as its child dies at Ctrl-C before Node has stopped the map, and may
+    close the file descriptors that we pass. A wrapper is kept only if the binary does not run
+    without it, as when it sets a library path or enters a container.
+    """
+    binary = re.search(r"^binary: (.+)", output, re.MULTILINE)
+    if binary is None or binary[1] == os.path.realpath(node):
+        return node
+    return binary[1] if output[: binary.end()] in _identify(binary[1]) else node
+
+
 @functools.cache
-def _version_output(node: str) -> str:
+def _identify(node: str) -> str:
     try:
         run = subprocess.run(
-            [node, "--version"],
+            [node, "-p", _IDENTIFY],
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
+            # The user's options may preload modules, or wait for a debugger.
+            env={name: value for name, value in os.environ.items() if name != "NODE_OPTIONS"},
             timeout=VERSION_TIMEOUT_S,
         )
     except (OSError, subprocess.TimeoutExpired) as error:

@@ -1,0 +1,45 @@
+"""Finding Node behind the wrappers that installers and version managers put on the PATH."""
+
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import unittest
+from unittest import mock
+
+from acme_js._node import find_node
+
+BINARY = os.path.realpath(find_node())
+
+
+class Wrappers(unittest.TestCase):
+    def setUp(self) -> None:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.node = pathlib.Path(folder.name, "node").resolve()
+
+    def found(self, script: str | None = None) -> str:
+        if script is not None:
+            self.node.write_text(script)
+            self.node.chmod(0o700)
+        variables = {"ACME_NODE": str(self.node), "NODE_OPTIONS": "--require=./absent.js"}
+        with mock.patch.dict(os.environ, variables):
+            return find_node()
+
+    def test_skips_a_python_script_that_starts_node_as_its_child(self) -> None:
+        script = f"import subprocess, sys; subprocess.run([{BINARY!r}, *sys.argv[1:]])"
+        self.assertEqual(self.found(f"#!{sys.executable}\n{script}"), BINARY)
+
+    def test_skips_a_shim_that_prints_messages(self) -> None:
+        self.assertEqual(self.found(f'#!/bin/sh\necho start\n"{BINARY}" "$@"\necho end'), BINARY)
+
+    def test_keeps_a_link(self) -> None:
+        self.node.symlink_to(BINARY)
+        self.assertEqual(self.found(), str(self.node))
+
+    def test_keeps_a_wrapper_whose_binary_exists_only_while_it_runs(self) -> None:
+        inner = self.node.with_name("inner")
+        shutil.copy(BINARY, inner)
+        script = f'#!/bin/sh\n"{inner}" "$@"\nrm "{inner}"'
+        self.assertEqual(self.found(script), str(self.node))
