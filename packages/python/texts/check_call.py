@@ -91,7 +91,7 @@ def _mismatch(function: Function, request: Request) -> str:
     wrappers = layers[:-1]
     if not all(map(_forwards_keywords, wrappers)):
         return ""
-    signature = inspect.signature(layers[-1])
+    signature = rules.signature_of(layers[-1])
     own = [one.name for wrapper in wrappers for one in rules.named_parameters(wrapper)]
     title = f"{request['name']}()"
     for shape in request["shapes"]:
@@ -115,7 +115,7 @@ def _mismatch(function: Function, request: Request) -> str:
 def _near_miss(function: Function, request: Request) -> str:
     """Returns a warning if a dict is passed whole but one of its keys resembles a parameter."""
     layers = rules.layers_of(function)
-    signature = inspect.signature(layers[-1])
+    signature = rules.signature_of(layers[-1])
     for shape in request["shapes"]:
         args, keywords = rules.by_name(function, shape, request["keywords"])
         options = sorted(rules.wrapper_options(layers) - keywords.keys())

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import abc
 import builtins
+import contextlib
 import dis
 import enum
 import functools
+import itertools
 import os
 import re
 import sys
@@ -25,6 +27,10 @@ PLAIN = {type(None), bool, int, float, complex, str, bytes}
 CODES_MAX = 10_000
 
 _HEAP_TYPE = 1 << 9
+#: What a name from ``lazy import`` holds until its first use, from Python 3.15 on.
+_LAZY_IMPORT: Any = getattr(types, "LazyImportType", None)
+#: The slots of a ``ForwardRef`` that hold the scope in which it was made, or are caches.
+_FORWARD_CONTEXT = ("__globals__", "__cell__", "__code__", "__ast_node__", "__resolved_str_cache__")
 _STANDARD_LIBRARY = os.path.join(os.path.dirname(os.__file__), "")
 #: Attributes that Python creates automatically.
 _AUTOMATIC = {"__weakref__", "__slotnames__", "_abc_impl", "__builtins__", "__warningregistry__"}
@@ -105,12 +111,33 @@ def globals_of(function: Any) -> dict[str, Any]:
     scope = {} if library_of(function) else function.__globals__
     names = global_names(function.__code__)
     variables = {name: scope[name] for name in names if name in scope}
+    if _LAZY_IMPORT is not None:
+        variables = {name: _resolved(one, function.__code__) for name, one in variables.items()}
     # IPython gives its cells a wrapper of `open`, and the built-in function `display`.
     if getattr(variables.get("open"), "__globals__", {}).get("__package__") == "IPython.core":
         del variables["open"]
     if scope and "display" in names and "display" in vars(builtins):
         variables.setdefault("display", vars(builtins)["display"])
     return variables
+
+
+def _resolved(value: Any, code: types.CodeType) -> Any:
+    """Performs the lazy imports that running the code would, so that a first use is no change.
+
+    An import that fails stays lazy, since the call may never reach it.
+    """
+    with contextlib.suppress(Exception):
+        if type(value) is _LAZY_IMPORT:
+            value = value.resolve()
+    # After `lazy import a.b`, the submodule is imported only when the attribute is read.
+    if type(value) is types.ModuleType:
+        names = {name for inner in nested_codes(code) for name in inner.co_names}
+        prefix = f"{value.__name__}."
+        for pending in [one for one in vars(sys)["lazy_modules"] if one.startswith(prefix)]:
+            attributes = itertools.takewhile(names.__contains__, pending[len(prefix) :].split("."))
+            with contextlib.suppress(Exception):
+                functools.reduce(getattr, attributes, value)
+    return value
 
 
 def closure_of(function: Any) -> Iterator[tuple[str, Any, Any]]:
@@ -134,10 +161,11 @@ def members_of(holder: Any) -> dict[str, Any]:
     members = {name: one for name, one in vars(holder).items() if name not in _AUTOMATIC}
     if isinstance(holder, type):
         slots = (types.MemberDescriptorType, types.GetSetDescriptorType)
+        # From Python 3.15 on, `object` owns the descriptors of `__dict__` and `__weakref__`.
         members = {
             name: one
             for name, one in members.items()
-            if not (type(one) in slots and one.__objclass__ is holder)
+            if not (type(one) in slots and one.__objclass__ in (holder, object))
         }
         if vars(holder).get("__annotate_func__"):
             members["__annotations__"] = annotations_of(holder)
@@ -159,8 +187,8 @@ def members_of(holder: Any) -> dict[str, Any]:
 def annotations_of(holder: Any) -> dict[str, Any]:
     try:
         return dict(holder.__annotations__)
-    except NameError:
-        # Python 3.14 evaluates annotations lazily, so an undefined name raises here.
+    except Exception:
+        # Python 3.14 evaluates annotations lazily, so one that is invalid raises only here.
         return {}
 
 
@@ -178,6 +206,42 @@ def is_own_member(value: Any) -> bool:
 
 def _is_named(member: Any) -> bool:
     return type(member)._member_map_.get(member._name_) is member
+
+
+def is_own_sentinel(value: Any) -> bool:
+    """Whether a value is a ``sentinel`` of Python 3.15 that cannot be imported."""
+    if type(value) is not getattr(builtins, "sentinel", None):
+        return False
+    found = _imported_module(value.__module__)
+    for part in value.__name__.split("."):
+        found = getattr(found, part, None)
+    return found is not value
+
+
+def alias_value(alias: Any) -> Any:
+    """The value of a ``type`` statement, or ``Any`` if it uses a name that is not defined."""
+    try:
+        return alias.__value__
+    except Exception:
+        return Any
+
+
+def is_recursive_alias(value: Any) -> bool:
+    kind = getattr(typing, "TypeAliasType", None)
+    if type(value) is not kind:
+        return False
+    seen, pending = {}, [alias_value(value)]
+    while pending:
+        one = pending.pop()
+        if id(one) not in seen:
+            seen[id(one)] = one
+            if type(one) is kind:
+                pending.append(alias_value(one))
+            else:
+                # The parameters of a `Callable` are a list.
+                pending += one if type(one) is list else typing.get_args(one)
+                pending.append(typing.get_origin(one))
+    return id(value) in seen
 
 
 def objects_of_process() -> list[Any]:
@@ -210,9 +274,37 @@ def reduce_machinery(value: Any) -> Any:
         return kind, (), None, None, iter(list(value.items()))
     if kind is weakref.ref and value() is not None:
         return kind, (value(),)
+    if is_own_sentinel(value):
+        make = functools.partial(kind, repr=repr(value))
+        return make, (value.__name__,), (None, {"__module__": value.__module__})
+    if kind is _LAZY_IMPORT:
+        return _reduce_lazy_import(value)
+    if kind.__module__ == "annotationlib" and kind.__name__ == "ForwardRef":
+        return _reduce_forward_reference(value)
     if kind.__module__ == "typing":
         return _reduce_typing(value)
     return None
+
+
+def _reduce_lazy_import(value: Any) -> Any:
+    """Repeats the import statement. Only the object's ``repr`` tells what it imports."""
+    whole = repr(value).split("'")[1]
+    first, (package, _, last) = whole.partition(".")[0], whole.rpartition(".")
+    if not package or vars(sys.modules["__main__"]).get(first) is value:
+        statement, name = f"lazy import {whole}", first
+    else:
+        statement, name = f"lazy from {package} import {last}", last
+    return eval, (f"(lambda scope: exec({statement!r}, scope) or scope[{name!r}])({{}})", {})
+
+
+def _reduce_forward_reference(value: Any) -> Any:
+    """Omits the globals that a ``ForwardRef`` has from Python 3.14 on: they are the whole notebook.
+
+    Without them, it is evaluated in the module of the class or function that owns it.
+    """
+    make, args, (_, slots), *_ = value.__reduce_ex__(5)
+    slots = {name: None if name in _FORWARD_CONTEXT else one for name, one in slots.items()}
+    return make, args, (None, {**slots, "__arg__": value.__forward_arg__})
 
 
 def _reduce_typing(value: Any) -> Any:
@@ -227,7 +319,8 @@ def _reduce_typing(value: Any) -> Any:
     if kind.__name__ == "NewType":
         return kind, (name, value.__supertype__), vars(value)
     if kind.__name__ == "TypeAliasType":
-        return functools.partial(kind, type_params=value.__type_params__), (name, value.__value__)
+        make = functools.partial(kind, type_params=value.__type_params__)
+        return make, (name, alias_value(value))
     if kind.__name__ == "TypeVar":
         options = {k: getattr(value, f"__{k}__") for k in ("bound", "covariant", "contravariant")}
         return functools.partial(kind, **options), (name, *value.__constraints__)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import inspect
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
@@ -30,7 +31,7 @@ def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]
         return args, keywords
     try:
         layers = layers_of(function)
-        signature = inspect.signature(layers[-1])
+        signature = signature_of(layers[-1])
     except (TypeError, ValueError):
         # Built-in functions may have no signature.
         return args, keywords
@@ -116,10 +117,22 @@ def with_wrapped(layers: list[Function]) -> list[Function]:
     return found
 
 
+def signature_of(function: Function, **options: Any) -> inspect.Signature:
+    """Like ``inspect.signature``, but never evaluates the lazy annotations of Python 3.14.
+
+    They may use names that are imported only for type checkers.
+    """
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        options["annotation_format"] = annotationlib.Format.STRING
+    return inspect.signature(function, **options)
+
+
 def named_parameters(function: Function) -> list[inspect.Parameter]:
     """Returns the parameters that can be passed by name, without following ``__wrapped__``."""
     try:
-        parameters = inspect.signature(function, follow_wrapped=False).parameters.values()
+        parameters = signature_of(function, follow_wrapped=False).parameters.values()
     except (TypeError, ValueError):
         return []
     return [one for one in parameters if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
@@ -197,7 +210,7 @@ def _paths_from(path: list[Function]) -> Iterator[list[Function]]:
 
 def _hides_parameters(function: Function) -> bool:
     try:
-        kinds = {one.kind for one in inspect.signature(function).parameters.values()}
+        kinds = {one.kind for one in signature_of(function).parameters.values()}
     except (TypeError, ValueError):
         return False
     return kinds - {inspect.Parameter.KEYWORD_ONLY} == _VARIADIC

@@ -112,7 +112,7 @@ class Pickler(cloudpickle.Pickler):
             # cloudpickle drops the file name, by which tracebacks find their lines.
             return marshal.loads, (marshal.dumps(value),)
         if not issubclass(kind, definitions.DEFINITIONS):
-            return definitions.reduce_machinery(value) or self._instance(value)
+            return _reduce_machinery(value) or self._instance(value)
         if kind is types.ModuleType and value is sys.modules["__main__"]:
             return NotImplemented
         if definitions.is_imported(value):
@@ -224,6 +224,23 @@ class Pickler(cloudpickle.Pickler):
         if definitions.is_own_member(value):
             return _reduce_member(value)
         return _reduce_instance(value)
+
+
+def _reduce_machinery(value: Any) -> Any:
+    """Like ``definitions.reduce_machinery``, with the cases that need ``rebuild.py``."""
+    reduced = definitions.reduce_machinery(value)
+    if not reduced or reduced[0] is getattr:
+        return reduced
+    if definitions.is_own_sentinel(value):
+        if vars(sys.modules["__main__"]).get(value.__name__) is value:
+            return helper("main_sentinel"), (Call(reduced[0], *reduced[1]),), reduced[2]
+    elif definitions.is_recursive_alias(value):
+        # The alias must exist before its value, and only the statement defers a value.
+        holder = Call(list)
+        args = (value.__name__, value.__type_params__, holder)
+        fill = Call(list.append, holder, definitions.alias_value(value))
+        return with_steps(helper("deferred_alias"), args, [fill])
+    return reduced
 
 
 def _reduce_instance(value: Any) -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import abc
 import contextlib
 import enum
+import sys
 from typing import Any
 
 UNFINISHED = "__acme_unfinished__"
@@ -74,6 +75,29 @@ def enum_member(kind: Any, name: str, new: Any, args: tuple[Any, ...]) -> Any:
 def fill_member(member: Any, attributes: dict[str, Any]) -> None:
     if "_value_" not in vars(member):
         vars(member).update(attributes)
+
+
+def main_sentinel(copy: Any) -> Any:
+    """Prefers the reader's own variable to the copy, so that ``result is MISSING`` holds."""
+    found = vars(sys.modules["__main__"]).get(copy.__name__)
+    return found if type(found) is type(copy) else copy
+
+
+def deferred_alias(name: str, parameters: tuple[Any, ...], holder: list[Any]) -> Any:
+    """A type alias whose value is appended to ``holder`` later."""
+
+    def value(*own: Any) -> Any:
+        # The statement has made type parameters of its own.
+        by_name = {one.__name__: one for one in own}
+        used = getattr(holder[0], "__parameters__", ())
+        return holder[0][tuple(by_name[one.__name__] for one in used)] if used else holder[0]
+
+    stars = {"TypeVarTuple": "*", "ParamSpec": "**"}
+    declared = [stars.get(type(one).__name__, "") + one.__name__ for one in parameters]
+    head = f"{name}[{', '.join(declared)}]" if declared else name
+    scope = {"__name__": "__main__", "_value": value}
+    exec(f"type {head} = _value({', '.join(one.__name__ for one in parameters)})", scope)
+    return scope[name]
 
 
 def set_state(instance: Any, state: Any) -> None:

@@ -96,9 +96,16 @@ def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
     return Columns([Column([row[at] for row in rows]) for at in range(len(axes))], list(named))
 
 
+def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+    from acme_js._programs import program
+
+    signature: inspect.Signature = program("keywords").signature_of(function)
+    return signature
+
+
 def parameters_of(function: Callable[..., Any]) -> Mapping[str, inspect.Parameter] | None:
     try:
-        return inspect.signature(function).parameters
+        return signature_of(function).parameters
     except ValueError:
         # Built-in functions may have no signature.
         return None
@@ -189,7 +196,7 @@ class Calls:
         self.positional = list(given)
         if parameters_of(function) is not None:
             try:
-                inspect.signature(function).bind(*given.values(), **named)
+                signature_of(function).bind(*given.values(), **named)
             except TypeError as error:
                 refusal = TypeError(f"the function cannot take these arguments: {error}")
                 raise with_short_traceback(refusal) from None

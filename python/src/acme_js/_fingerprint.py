@@ -382,6 +382,8 @@ def has_identity(value: Any) -> bool:
     kind: Any = type(value)
     if issubclass(kind, (*definitions.DEFINITIONS, numpy.ufunc, datetime.tzinfo)):
         return False
+    if definitions.is_own_sentinel(value):
+        return True
     if kind.__module__ == "builtins":
         return not _libraries.home_of(value) if kind is object else kind.__hash__ is None
     if kind.__hash__ is None or kind.__hash__ is object.__hash__:

@@ -196,6 +196,8 @@ class ParallelMap:
         from acme_js._objects import PickledMap
 
         pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+        if pickled.found.users_modules.are_outdated():
+            pickled = PickledMap(self.func, self._name, calls, _initializer(given))
         pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
         return pickled
 

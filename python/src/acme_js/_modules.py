@@ -22,6 +22,7 @@ class UsersModules:
         self.folders = _users_folders()
         places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
         self._places = places
+        self._loaded_count = len(sys.modules)
         #: The source files, by module name.
         self.files: dict[str, str] = {}
         for name, module in sys.modules.copy().items():
@@ -36,6 +37,10 @@ class UsersModules:
         #: The modules that an import would not find now, because they were loaded by path, or
         #: because the working directory or ``sys.path`` has changed.
         self.pinned = {k: path for k, path in self.files.items() if not _is_found(k, path)}
+
+    def are_outdated(self) -> bool:
+        """Whether more of the user's modules are loaded now, as after a ``lazy import`` is used."""
+        return len(sys.modules) != self._loaded_count and UsersModules().files != self.files
 
     def search_imports(self, names: list[str]) -> dict[str, Any] | None:
         """Runs the import search of ``check.py`` in this process, starting from these modules.
