@@ -52,19 +52,25 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
 }
 
 /**
- * Checks whether the table shows a cell as the number that was typed. People type what they see: NumPy's
- * `logspace` gives 9.999999999999999e-6, which is shown as 1e-5 and so must not count as less than that.
+ * Checks whether the table shows a cell as the number that was typed. People type the inputs that they see:
+ * NumPy's `logspace` gives 9.999999999999999e-6, which is shown as 1e-5 and so must not count as less than that.
  */
 const isShownAs = (cell: Cell | undefined, typed: SortKey): boolean =>
   typeof cell === "number" && typeof typed === "number" && Number(roundedText(cell)) === typed;
 
-function comparing({ values }: Column, sign: string, value: string): (row: number) => boolean {
+function comparing(
+  { values, role }: Column,
+  sign: string,
+  value: string,
+): (row: number) => boolean {
   const wanted = sortKeyOf(value);
   return (row) => {
     const key = sortKeyOf(values[row]);
     if (key === null || (typeof key === "string") !== (typeof wanted === "string"))
       return sign === "!=";
-    const order = isShownAs(values[row], wanted) ? 0 : compareKeys(key, wanted);
+    // Results are compared unrounded: `p < 0.05` must keep 0.04999999, although it is shown as 0.05.
+    const isEqual = role === "input" && isShownAs(values[row], wanted);
+    const order = isEqual ? 0 : compareKeys(key, wanted);
     return comparisons[sign]?.(order) === true;
   };
 }

@@ -3,7 +3,7 @@
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
 import { colourRange } from "./colour-scale.js";
-import { filterRepetitions, filterRows } from "./row-filter.js";
+import { csvOf, filterRepetitions, filterRows } from "./row-filter.js";
 import { extremesOf, Run } from "./run.js";
 
 const column = (name: string, role: string, values: Cell[]) => ({ name, role, values });
@@ -75,6 +75,30 @@ test.each([
   ["lr > 0.00316227", [1, 2]],
 ])("the filter %s agrees with the rounded numbers in the table", (text, rows) => {
   expect(filterRows(logGrid, { text, status: "" })).toEqual(rows);
+});
+
+const nearLimit = new Run({
+  columns: [
+    column("call", "fixed", [0, 1, 2]),
+    column("p", "result", [0.049999999, 0.05, 0.050000001]),
+    column("status", "fixed", ["done", "done", "done"]),
+  ],
+} as unknown as ResultsPage);
+
+test.each([
+  ["p < 0.05", [0]],
+  ["p <= 0.05", [0, 1]],
+  ["p = 0.05", [1]],
+  ["p != 0.05", [0, 2]],
+  ["p > 0.05", [2]],
+  ["0.05", [0, 1, 2]],
+])("the filter %s on results that are all shown as 0.05", (text, rows) => {
+  expect(filterRows(nearLimit, { text, status: "" })).toEqual(rows);
+});
+
+test("the CSV of filtered rows has their unrounded results", () => {
+  const rows = filterRows(nearLimit, { text: "p < 0.05", status: "" });
+  expect(csvOf(nearLimit.columns, rows)).toBe('"call","p","status"\n0,0.049999999,"done"\n');
 });
 
 function meansAfter(text: string, callsPerSetting = 2) {
