@@ -22,12 +22,16 @@ ENTRIES = 12
 DEPTH = 3
 
 _COLLECTIONS = (list, tuple, dict, set, frozenset)
+#: Matches the repr of a string.
+_STRING = r"""(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")"""
 
 
 def brief(value: Any) -> str:
-    """A short description, such as ``ndarray (5, 2)``, which unequal values may share."""
+    """A short text, such as ``1.5 h`` or ``ndarray (5, 2)``, which unequal values may share."""
     kind = type(value).__name__
     try:
+        if own := _own_text(value):
+            return own
         if _is_array(value):
             return f"{kind} {value.shape}"
         if isinstance(value, (*_COLLECTIONS, bytes, bytearray)):
@@ -63,10 +67,10 @@ def _detailed(value: Any, depth: int) -> str:
         return f"{detailed(value.__self__, depth)}.{value.__name__}"
     if isinstance(value, types.FunctionType):
         return _function(value, depth)
-    if inspect.ismodule(value) or (callable(value) and hasattr(value, "__name__")):
+    if _has_name(value):
         return str(value.__name__)
     if _is_array(value):
-        return _array(value)
+        return _own_text(value) or _array(value)
     if isinstance(value, _COLLECTIONS):
         return _collection(value, depth)
     if kind.startswith("rv_") and hasattr(value, "dist"):
@@ -78,7 +82,47 @@ def _detailed(value: Any, depth: int) -> str:
     if _lacks_repr(value):
         public = {name: one for name, one in vars(value).items() if not name.startswith("_")}
         return _call(kind, (), public, depth) if public else kind
-    return re.sub(r"\s*\n\s*", " ", re.sub(r" at 0x[0-9a-fA-F]+", "", repr(value)))
+    return _repr_line(value)
+
+
+def _own_text(value: Any) -> str | None:
+    """The text that ``print`` shows, such as ``1.5 h``, if the value has a short one of its own."""
+    own = inspect.getattr_static(type(value), "__str__")
+    if isinstance(value, (*_COLLECTIONS, str, bytes, bytearray)) or own is numpy.ndarray.__str__:
+        return None
+    if _has_name(value):
+        return None
+    # Printing a large array may be slow.
+    if _is_array(value) and not math.prod(value.shape) <= ENTRIES:
+        return None
+    if own is not object.__str__:
+        text = _stable(str(value))
+    elif _is_array(value) and value.shape == () and not _lacks_repr(value):
+        # A single value, such as a coordinate on the sky, of which a shape would say nothing.
+        text = _repr_line(value)
+    else:
+        return None
+    has_address = any(one in text.lower() for one in (f"{id(value):x}", str(id(value))))
+    is_short = len(text) <= BRIEF_CHARS and text.isprintable()
+    return text.strip() if is_short and not has_address else None
+
+
+def _repr_line(value: Any) -> str:
+    return re.sub(r"\s*\n\s*", " ", _stable(repr(value)))
+
+
+def _stable(text: str) -> str:
+    """Removes what differs between processes: addresses, and the order in sets of strings."""
+
+    def sort(found: re.Match[str]) -> str:
+        return f"{{{', '.join(sorted(re.findall(_STRING, found[0])))}}}"
+
+    text = re.sub(r" at 0x[0-9a-fA-F]+", "", text)
+    return re.sub(rf"\{{{_STRING}(?:, {_STRING})+\}}", sort, text)
+
+
+def _has_name(value: Any) -> bool:
+    return inspect.ismodule(value) or (callable(value) and hasattr(value, "__name__"))
 
 
 def _lacks_repr(value: Any) -> bool:

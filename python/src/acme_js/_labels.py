@@ -1,7 +1,8 @@
 """The labels under which tables, reports and messages show the arguments of a map.
 
 Numbers, texts and paths are their own labels, also inside lists and dicts, and acme looks for input
-files among them. Any other object is described. Unequal values of an argument never look the same:
+files among them. Any other object is shown by its own short text, or else described. Unequal values
+of an argument never look the same:
 
 - Objects with the same brief description get a detailed one, and if necessary a few digits of their
   fingerprint: ``ndarray (500, 2) #3fa2c1``.

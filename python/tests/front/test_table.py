@@ -62,6 +62,27 @@ class Labels(unittest.TestCase):
             + ["ndarray [0, 1]", "ndarray [1.0, 1.0]", "ndarray (3,)"],
         )
 
+    def test_an_object_with_a_short_text_is_labelled_by_it(self):
+        class Hours(np.ndarray):
+            def __str__(self):
+                return f"{np.asarray(self)} h"
+
+        class Named(Model):
+            def __str__(self):
+                return self.depth.replace("ID", hex(id(self)))
+
+        def label(value):
+            return labels([value])["x"][0]
+
+        hours = [np.array(one).view(Hours) for one in (1.5, [1, 2], range(13))]
+        self.assertEqual(labels(hours)["x"], ["1.5 h", "[1 2] h", "Hours (13,)"])
+        self.assertEqual(label(fractions.Fraction(1, 3)), "1/3")
+        self.assertEqual(label(Named("deep")), "deep")
+        # These texts would differ between processes.
+        self.assertEqual(label(Named("tags {'b', 'a'} at 0x7f3a")), "tags {'a', 'b'}")
+        for unsuitable in "model ID", "two\nlines", "x" * 81, "":
+            self.assertEqual(label(Named(unsuitable)), "Named")
+
     def test_only_equal_values_share_one(self):
         makers = [
             lambda k: np.full(500, k),
@@ -71,6 +92,7 @@ class Labels(unittest.TestCase):
             lambda k: [0] * 200 + [k],
             lambda k: [Adam, Sgd][k](0.1),
             lambda k: {1: k, "1": 0},
+            lambda k: [ValueError, TypeError][k]("the same text"),
         ]
         for make in makers:
             first, second, third = labels([make(0), make(1), make(0)])["x"]
