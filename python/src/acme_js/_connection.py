@@ -12,11 +12,12 @@ import selectors
 import subprocess
 import tempfile
 import threading
+import time
 import weakref
 from collections.abc import Callable
 from typing import IO, Any
 
-from acme_js._display import Display
+from acme_js._display import Display, with_log_as_text
 from acme_js._errors import AcmeError, MapError
 from acme_js._node import acme_command, inherited_variables
 
@@ -54,6 +55,8 @@ class Connection:
             os.close(write)
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._shown_bytes = 0
+        #: Log records from before this time are not shown.
+        self._log_start_ms = 0
         self._unread = b""
         self._requests = self._answered = 0
         #: Held by the thread using the connection, so that a map's requests are not interleaved.
@@ -73,6 +76,9 @@ class Connection:
         on_event: Callable[[Event], None] | None = None,
     ) -> Any:
         """Sends a request and returns its result. A KeyboardInterrupt also cancels the work."""
+        if self.cluster is None:
+            # Idle workers are replaced as needed, so their fate does not concern this request.
+            self._log_start_ms = int(time.time() * 1000)
         try:
             if self._answered < self._requests:
                 # A second Ctrl-C left a request unanswered. Discard its events first.
@@ -134,7 +140,8 @@ class Connection:
                 display.update(event)
         while said := os.pread(self._messages.fileno(), READ_BYTES, self._shown_bytes):
             self._shown_bytes += len(said)
-            display.say(self._decoder.decode(said))
+            if text := with_log_as_text(self._decoder.decode(said), self._log_start_ms):
+                display.say(text)
         if data == b"":
             code = self._process.wait()
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import html
+import json
 import re
 import sys
 import time
@@ -16,6 +17,28 @@ LINE_SECONDS = 30
 BAR_WIDTH = 25
 #: Matches the prefix of a message: acme, or the name of a JavaScript setup function.
 SPEAKER = re.compile(r"^(?:acme(?: client)?:|<acme>|<\w+ClusterSetup>) ", re.MULTILINE)
+#: Matches a line of the log of a scheduler or worker, which is JSON unless it goes to a terminal.
+LOG_RECORD = re.compile(r'^\{"level":\d+,"time":\d+,.*\}\n', re.MULTILINE)
+#: The lowest level of a log record that is a warning.
+WARNING_LEVEL = 40
+
+
+def with_log_as_text(text: str, start_ms: int) -> str:
+    """Rewrites the log records in a text as messages, and removes those before ``start_ms``."""
+
+    def message(line: re.Match[str]) -> str:
+        try:
+            record = json.loads(line[0])
+        except ValueError:
+            return line[0]
+        if record["time"] < start_ms:
+            return ""
+        level = "WARNING: " if record["level"] >= WARNING_LEVEL else ""
+        error = record.get("err")
+        cause = f" ({error['message']})" if isinstance(error, dict) and "message" in error else ""
+        return f"acme: {level}{record.get('name')}: {record.get('msg')}{cause}\n"
+
+    return LOG_RECORD.sub(message, text)
 
 
 def in_notebook() -> bool:

@@ -1,7 +1,9 @@
 """Local workers stay between maps, and yet no map sees the state of an earlier one."""
 
 import concurrent.futures
+import contextlib
 import importlib
+import io
 import os
 import pathlib
 import random
@@ -148,6 +150,23 @@ class Warm(InFolder):
                 self.assertEqual(results(abs, [-2], **options), [2])
                 Path(f"{name}.go").touch()
                 self.assertEqual(slow.result(), [True])
+
+    def test_a_killed_idle_worker_is_mentioned_only_if_the_user_has_started_it(self):
+        def messages_after_kill(**options):
+            [pid] = results(worker, **options)
+            os.kill(pid, signal.SIGKILL)
+            # The replacement starts after the death has been logged.
+            until(lambda: set(with_command("worker-process")) - {pid})
+            with contextlib.redirect_stderr(io.StringIO()) as output:
+                results(worker, **options)
+            return output.getvalue()
+
+        self.assertEqual(messages_after_kill(), "")
+        acme_js.cluster_cleanup()
+        acme_js.local_cluster_setup(1)
+        text = messages_after_kill(local=None, n_workers=None)
+        self.assertRegex(text, "acme: WARNING: .*The worker exited unexpectedly")
+        self.assertNotIn("{", text)
 
     def test_no_helper_outlives_a_killed_kernel(self):
         program = "import acme_js; acme_js.ParallelMap(abs, [1], local=True).compute(); input(1)"
