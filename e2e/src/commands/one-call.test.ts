@@ -80,7 +80,7 @@ def f(x, scale):
       const { stdout: log } = await acme.run("log", "py", "0");
       const [first, heading, last] = log.split("\n");
       expect([first, heading]).toEqual([expect.stringContaining(" 1.0 1 "), "--- attempt 2 ---"]);
-      expect(log).toMatch(/^ZeroDivisionError: .*return 1 \/ x/ms);
+      expect(log).toMatch(/return 1 \/ x.*^ZeroDivisionError: /ms);
       const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
       expect([again.exitCode, again.stdout]).toEqual([1, last]);
       expect(again.stderr).toMatch(/^acme: call 0 runs again .* it may overwrite them/);

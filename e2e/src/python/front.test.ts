@@ -17,7 +17,7 @@ it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
 );
 
 it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches"),
+  expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches", "test_warnings"),
 );
 
 it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>

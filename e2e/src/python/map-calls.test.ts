@@ -66,7 +66,7 @@ def chatty(x):
         pool.submit(print, f"{x} in a pool").result()
     print(f"{x} ends", end="")
     if x == 3:
-        raise ValueError("three")
+        raise ValueError("three") from KeyError("the cause")
     return x
 `;
 
@@ -94,6 +94,10 @@ it("what a call prints is in its own log, in the report of its failure, and show
   expect(failed).toBeInstanceOf(MapError);
   const [failure] = (failed as MapError).failures;
   expect(failure?.logTail).toBe(printed(3).replace("\xff", "\ufffd"));
+  expect((failed as MapError).message).toMatch(
+    /KeyError: .the cause.*direct cause.*ValueError: three/s,
+  );
+  expect((failed as MapError).message).not.toMatch(/_acme_|acme output/);
   for (const x of [1, 2, 3, 4]) expect(lines.join("")).toContain(`[chatty ${x - 1}] ${x} ends\n`);
 });
 

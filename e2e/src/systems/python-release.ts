@@ -15,6 +15,8 @@ const files = [
   "earlier-floats",
   "exact-values",
   "held-arrays",
+  "tracebacks",
+  "call-warnings",
 ];
 
 export async function testFunctionsOn(release: string): Promise<void> {

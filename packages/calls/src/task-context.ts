@@ -44,6 +44,8 @@ export interface ProgramContext extends TaskContext {
   needsNewProcess?: boolean;
   /** The call's duration as measured by Python, which may have run it ahead of the task. */
   pythonMs?: number;
+  /** The categories of the Python warnings that the call showed. */
+  warned?: readonly string[] | undefined;
   /** The remaining calls of the same task. */
   batch?: BatchSource | undefined;
   /** The resource usage of the call's programs and Python processes. */

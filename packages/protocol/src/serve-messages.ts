@@ -29,6 +29,8 @@ export interface PickledFunction {
   readonly packages?: readonly string[] | undefined;
   /** Strings in the function's code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
+  /** The kernel's warning filters, as `warned.py` writes them. They decide which warnings calls show. */
+  readonly warningFilters?: readonly (readonly (string | number)[])[] | undefined;
 }
 
 /** One argument of all calls: an entry per call, or a single one if they share it. */

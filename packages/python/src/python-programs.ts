@@ -22,6 +22,7 @@ export type PythonTextName =
   | "results"
   | "shuffle"
   | "source"
+  | "tracebacks"
   | "workers";
 
 const known = new Map<PythonTextName, string>();
@@ -199,7 +200,8 @@ export function sourceCall(
   if (rules !== undefined) {
     facts.set("caller", programExpression("calls", "run"));
     facts.set("by_name", keywordRule());
-    facts.set("rules", new Map(Object.entries({ ...rules, stored: resultRule() })));
+    const printed = programExpression("tracebacks", "printed");
+    facts.set("rules", new Map(Object.entries({ ...rules, stored: resultRule(), printed })));
   }
   // Use only builtins, so that Dask's scheduler can pickle the call again.
   const names = new Map<string, PickleNode>([

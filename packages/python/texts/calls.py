@@ -39,7 +39,9 @@ def run(call, rules, args, keywords):
     except BaseException as error:
         # With the exception, as nothing else comes back of a task that fails.
         notes = [note for note in getattr(error, "__notes__", ()) if not note.startswith(_mark)]
-        error.__notes__ = [*notes, _mark + json.dumps([output.tail, output.shown])]
+        error.__notes__ = notes
+        printed = _evaluated(rules["printed"])(error, ("<_acme_", "<frozen importlib"))
+        error.__notes__ = [*notes, _mark + json.dumps([output.tail, output.shown, printed])]
         raise
     finally:
         # A signal to the whole job may have cut a child process short, and ends this worker next.

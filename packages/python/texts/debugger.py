@@ -62,10 +62,10 @@ def has_quit(error: BaseException) -> bool:
     return bool(frames) and frames[-1].f_globals.get("__name__") in ("bdb", "pdb")
 
 
-def quit_facts(is_attached: bool) -> dict[str, Any]:
-    """Describes a call that pdb ended. On a worker, ``pdb.set_trace()`` quits at EOF."""
+def quit_error(error: BaseException, is_attached: bool) -> RuntimeError:
+    """Replaces the exception with which pdb ended a call. On a worker, pdb quits at EOF."""
     message = "it was ended in the debugger" if is_attached else NO_TERMINAL
-    return {"module": "builtins", "name": "RuntimeError", "message": message, "args": [message]}
+    return RuntimeError(message).with_traceback(error.__traceback__)
 
 
 def post_mortem(error: BaseException, own_files: tuple[str, ...]) -> None:

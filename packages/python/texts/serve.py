@@ -25,9 +25,10 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from . import debugger, draws, fields, held, modules, observe, pools, results, source
+from . import debugger, draws, fields, held, modules, observe, pools, results, source, tracebacks
 from .ending import TERMINATED, Ending
 from .spare import Spare
+from .warned import Warned
 
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
@@ -113,12 +114,13 @@ class Answers:
             # The worker may want to replace a process that has run out of memory.
             lacks_memory = type(error).__name__.endswith("MemoryError")
             head.update(outcome="failed", buffers=[], isLast=lacks_memory)
-            described = _described(error, calls.notebook)
-            if debugger.has_quit(error):
-                described.update(debugger.quit_facts(calls.is_attached))
-            elif calls.is_attached and not self._ending.has_begun and os.getpid() == self._pid:
+            has_quit = debugger.has_quit(error)
+            shown = debugger.quit_error(error, calls.is_attached) if has_quit else error
+            body = json.dumps(calls.failure(shown)).encode()
+            may_debug = calls.is_attached and not has_quit and not self._ending.has_begun
+            if may_debug and os.getpid() == self._pid:
                 debugger.post_mortem(error, OWN_FILES)
-            body = json.dumps(described).encode()
+        head["warned"] = (calls.warned and calls.warned.take()) or None
         self._flush()
         if os.getpid() != self._pid:
             # The function forked, and this is the child returning from it.
@@ -135,6 +137,8 @@ class Calls:
         self._answers = answers
         self.reports: Any = None
         self.draws: Any = None
+        self.warned: Any = None
+        self._function: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
         self.is_attached = False
@@ -177,6 +181,7 @@ class Calls:
         self._observe(facts)
         self.reports = observe.Reports(self._observer, self._finder)
         self.draws = draws.Draws(module)
+        self.warned = Warned(facts.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**facts, "module": module})
         try:
             if "text" in facts and "pickled" not in facts:
@@ -207,6 +212,11 @@ class Calls:
         with_fields = functools.partial(fields.with_fields, stored)
         self._stored: Any = debugger.shown if self.is_attached else with_fields
 
+    def failure(self, error: BaseException) -> dict[str, Any]:
+        """Describes the exception of a request."""
+        positional = getattr(self._function, "positional_count", None)
+        return {**_described(error, self.notebook), "positionalCount": positional}
+
     def print_marker(self) -> None:
         os.write(self._output, self._marker)
 
@@ -233,7 +243,7 @@ class Calls:
         self.reports.begin()
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
-        with _awaiting_signal(self._ending), self.draws.watching():
+        with _awaiting_signal(self._ending), self.draws.watching(), self.warned.watching():
             value = self._function.call(*values[:count], **keywords)
         return self._stored(value, self._form)
 
@@ -254,19 +264,22 @@ def _awaiting_signal(ending: Any) -> Iterator[None]:
 def _described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str, Any]:
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if not frame.filename.startswith(OWN_FILES)]
-    message = type(error).__name__
+    printed = tracebacks.printed(error, OWN_FILES) if depth == 0 else ""
+    message, notes = type(error).__name__, []
     with contextlib.suppress(Exception):
         message = str(error)
+        notes = [str(note) for note in getattr(error, "__notes__", ())]
     if isinstance(error, ModuleNotFoundError) and sys.executable not in message:
-        message = str(source._missing(error))
-    notes = [str(note) for note in getattr(error, "__notes__", ())]
+        plain, message = message, str(source._missing(error))
+        printed = f"Error: {message}".join(printed.rsplit(f"Error: {plain}", 1))
+    advice = []
     if isinstance(error, TypeError) and not own and "unexpected keyword" in message:
-        notes.append("Named inputs and columns are keyword arguments: **_ takes those not needed.")
+        advice.append("Named inputs and columns are keyword arguments: **_ takes those not needed.")
     lines = "".join(traceback.format_list(own)).rstrip()
     if notebook is not None:
-        notes += notebook.advice(error, message) if depth == 0 else []
+        advice += notebook.advice(error, message) if depth == 0 else []
         for filename, cell in notebook.cells.items():
-            lines = lines.replace(f'File "{filename}"', cell)
+            lines, printed = (one.replace(f'File "{filename}"', cell) for one in (lines, printed))
     cause = error.__cause__ or (None if error.__suppress_context__ else error.__context__)
     return {
         "module": type(error).__module__,
@@ -274,7 +287,8 @@ def _described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str,
         "message": message,
         "args": list(_plain_arguments(error)),
         "traceback": lines,
-        "notes": notes,
+        "notes": notes + advice,
+        "printed": printed and "\n".join([printed, *advice]),
         "cause": (_described(cause, notebook, depth + 1) if cause and depth < CAUSES_MAX else None),
     }
 

@@ -29,6 +29,8 @@ class Function:
         self._facts = facts
         self._found = None
         self.__name__ = facts["name"]
+        #: How many arguments the last call passed by position. The other inputs became keywords.
+        self.positional_count = None
 
     def __call__(self, /, *args, **keywords):
         if "caller" in self._facts:
@@ -40,9 +42,11 @@ class Function:
             self._found = _find(self._facts)
 
     def call(self, /, *args, **keywords):
+        self.positional_count = None
         self.find()
         if "by_name" in self._facts:
             args, keywords = _evaluated(self._facts["by_name"])(self._found, args, keywords)
+        self.positional_count = len(args)
         try:
             value = self._found(*args, **keywords)
             if inspect.iscoroutine(value):

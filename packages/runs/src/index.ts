@@ -90,7 +90,7 @@ export {
   takenColumns,
 } from "./inputs/given-arguments.js";
 export { jsonText } from "./inputs/json-text.js";
-export { pythonText } from "./inputs/python-text.js";
+export { pythonText, pythonValueText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {

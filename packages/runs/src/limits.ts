@@ -17,6 +17,8 @@ export const storageLimits = Object.freeze({
   argumentEntries: 5,
   argumentFields: 20,
   argumentTextChars: 100,
+  /** How many levels of a large argument are shown in Python syntax. */
+  argumentLevels: 2,
   /** A failed call's error file stores arguments up to this size as data, and larger ones as text. */
   argumentsBytes: 4_096,
   /** Names of files in a note about fallbacks or damaged results. */

@@ -194,10 +194,12 @@ class ParallelMap:
 
     def _pickled(self, calls: Calls, given: dict[str, Any], connection: Connection) -> PickledMap:
         from acme_js._objects import PickledMap
+        from acme_js._programs import program
 
         pickled = PickledMap(self.func, self._name, calls, _initializer(given))
         if pickled.found.users_modules.are_outdated():
             pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+        pickled.request["pickled"]["warningFilters"] = program("warned").filters()
         pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
         return pickled
 

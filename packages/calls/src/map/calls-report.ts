@@ -22,6 +22,8 @@ export interface CallsReport {
   readonly logs: readonly { readonly at: number; readonly text: string }[];
   /** The first warning about a program. Older workers omit this. */
   readonly warning?: { readonly at: number; readonly text: string } | undefined;
+  /** The calls that showed Python warnings, with the categories of those. Omitted if there are none. */
+  readonly warned?: { readonly at: number; readonly categories: readonly string[] }[];
 }
 
 export type Measured = CallUsage | "found" | null;

@@ -42,6 +42,7 @@ export class CurrentCall implements ProgramContext {
   warning: string | undefined;
   setUpMs = 0;
   pythonMs = 0;
+  warned: ProgramContext["warned"];
   batch: ProgramContext["batch"];
   needsNewProcess = false;
   usage: CallUsage | undefined;

@@ -331,10 +331,14 @@ class TaskCalls {
   }
 
   /** @throws Error if the task was cancelled meanwhile */
-  #end({ shownLog, warning }: CurrentCall, value: unknown, durationMs: number): void {
+  #end({ shownLog, warning, warned }: CurrentCall, value: unknown, durationMs: number): void {
     const { logs, values, durationsMs } = this.report;
     if (shownLog !== "") logs.push({ at: values.length, text: shownLog });
     if (warning !== undefined) this.report.warning ??= { at: values.length, text: warning };
+    if (warned !== undefined) {
+      this.report.warned ??= [];
+      this.report.warned.push({ at: values.length, categories: warned });
+    }
     values.push(value);
     durationsMs.push(durationMs);
     this.#spentMs += durationMs;

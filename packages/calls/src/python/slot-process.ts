@@ -299,6 +299,7 @@ class SlotProcess implements ObservedProcess {
       throw error;
     } finally {
       context.pythonMs = this.#python.durationMs;
+      context.warned = this.#python.warned;
       this.#reportFiles(false);
       if (!this.#isSpent && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
         this.#isSpent = true;

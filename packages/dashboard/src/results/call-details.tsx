@@ -54,7 +54,9 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
 }
 
 function errorText(error: string, stack = ""): string {
-  return stack.includes(error.split("\n", 1)[0] ?? "") ? stack : `${error}\n${stack}`.trim();
+  // Python prints no colon after an exception that has no message.
+  const head = error.split("\n", 1)[0]?.replace(/: $/, "") ?? "";
+  return stack.includes(head) ? stack : `${error}\n${stack}`.trim();
 }
 
 function Values({ run, row, title, of }: { run: Run; row: number; title: string; of: string }) {

@@ -120,6 +120,8 @@ export class CallProcess {
   usage: ProcessUsage | undefined;
   /** Digests of the random states that calls drew from, by generator, as reported in the last answer. */
   randomStates: Readonly<Record<string, string>> | undefined;
+  /** The categories of the warnings that the last call showed. Undefined if it showed none, or crashed. */
+  warned: readonly string[] | undefined;
   /** The file activity reported in the last answer. Undefined if the last request was not answered. */
   files: ProcessFiles | undefined;
   /** The arrays of the last result that are still in Python, if any. */
@@ -207,6 +209,7 @@ export class CallProcess {
    */
   call(first: Call, following: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
     this.files = undefined;
+    this.warned = undefined;
     const calls = [this.#encode(first)];
     try {
       for (const call of following) calls.push(this.#encode(call));
@@ -266,12 +269,14 @@ export class CallProcess {
   /** The value of the next call of the batch. @throws PythonException, PythonCrashError */
   async nextAnswer(): Promise<unknown> {
     this.files = undefined;
+    this.warned = undefined;
     this.durationMs = 0;
     this.#output.next();
     const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#next()));
-    const { outcome, buffers, usage, randomStates, files, ms, isLast } = parsed(head);
+    const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = parsed(head);
     this.usage = usage;
     this.randomStates = randomStates ?? undefined;
+    this.warned = warned ?? undefined;
     this.durationMs = ms;
     this.hasMoreAnswers = !isLast;
     const frames = [body as Uint8Array];

@@ -30,12 +30,19 @@ export interface ExceptionFacts {
   /** Lines of the traceback without heading; empty if there is none. */
   readonly traceback: string;
   readonly notes: readonly string[];
+  /** All that Python prints for the exception, including its causes. Known only for the calls of a map. */
+  readonly printed?: string | undefined;
+  /** How many arguments the failed call passed by position, if that is known. */
+  readonly positionalCount?: number | null | undefined;
   /** The failed call's printed output, if the call belongs to a map. */
   readonly output?: CallOutput | undefined;
   readonly cause?: unknown;
 }
 
-/** Thrown when a Python function raises an exception. `name` is its class, and `stack` ends with its traceback. */
+/**
+ * Thrown when a Python function raises an exception. `name` is its class, and `stack` has its traceback. In a map,
+ * `stack` is what Python prints, with causes, notes and the members of an exception group.
+ */
 export class PythonException extends RemoteError {
   /** Module and name of the class, such as `"builtins.ValueError"`. */
   readonly pythonType: string;
@@ -43,6 +50,8 @@ export class PythonException extends RemoteError {
   readonly args: readonly unknown[];
   /** The traceback as Python prints it; from Dask's workers without the lines of source. */
   readonly traceback: string;
+  /** @internal How many arguments the failed call passed by position, if that is known. */
+  declare readonly positionalCount?: number;
 
   readonly #facts: ExceptionFacts;
 
@@ -56,8 +65,13 @@ export class PythonException extends RemoteError {
     const traceback = lines.join("\n");
     this.traceback = traceback === "" ? "" : `Traceback (most recent call last):\n${traceback}`;
     Object.defineProperty(this, "name", { value: facts.name, configurable: true, writable: true });
-    const parts = [`${facts.name}: ${message}`, ...facts.notes, this.traceback];
-    this.stack = parts.filter((part) => part !== "").join("\n");
+    if (typeof facts.positionalCount === "number") this.positionalCount = facts.positionalCount;
+    this.stack = facts.printed || [this.summary, this.traceback].filter(Boolean).join("\n");
+  }
+
+  /** @internal The name, message and notes. */
+  get summary(): string {
+    return [`${this.name}: ${this.message}`, ...this.#facts.notes].filter(Boolean).join("\n");
   }
 
   /** @internal The failed call's printed output, if the call belongs to a map. */
@@ -155,21 +169,21 @@ export function readException(node: PyObject, read: ReadNode, depth = 0): Python
     args: itemsOf(parts.args).map(read),
     traceback: tracebackText(parts.traceback),
     notes: notes.filter((note) => note !== output),
-    output: output === undefined ? undefined : outputIn(output),
+    ...(output === undefined ? {} : factsIn(output)),
     ...(cause === undefined ? {} : { cause }),
   });
 }
 
-/** The prefix of the exception note in which calls.py attaches a call's output. */
+/** The prefix of the exception note in which calls.py attaches a call's output and its printed exception. */
 const outputMark = "acme output: ";
 
-function outputIn(note: string): CallOutput | undefined {
+function factsIn(note: string): Pick<ExceptionFacts, "output" | "printed"> {
   try {
-    const [tail, shown] = JSON.parse(note.slice(outputMark.length));
-    return { tail: String(tail), shown: String(shown) };
+    const [tail, shown, printed = ""] = JSON.parse(note.slice(outputMark.length));
+    return { output: { tail: String(tail), shown: String(shown) }, printed: String(printed) };
   } catch {
     // The note has the prefix but was not written by acme.
-    return undefined;
+    return {};
   }
 }
 

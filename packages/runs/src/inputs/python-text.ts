@@ -1,7 +1,11 @@
-// Formats the labels (readable stand-ins) of a Python map's arguments in Python syntax, for messages and
-// reports. Labels do not distinguish tuples from lists, and represent other objects by a description.
+// Formats the arguments of a Python function in Python syntax, for messages and reports. A map from Python
+// has labels (readable stand-ins), which do not distinguish tuples from lists and describe other objects.
 import { inspect } from "node:util";
+import { shortenMiddle } from "@acme/runtime/text";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { storageLimits } from "../limits.js";
+import { argumentsText, isLittle } from "./arguments-text.js";
+import { rawNumber } from "./call-layout.js";
 
 /** @internal Formats plain data as a Python expression. */
 export function pythonText(label: unknown): string {
@@ -21,4 +25,26 @@ export function pythonText(label: unknown): string {
   return `{${Object.entries(label)
     .map((entry) => entry.map(pythonText).join(": "))
     .join(", ")}}`;
+}
+
+/** Like {@link pythonText}, for a JavaScript value of any type and size. Large values are shortened. */
+export function pythonValueText(
+  value: unknown,
+  depth: number = storageLimits.argumentLevels,
+): string {
+  const { argumentsBytes, argumentEntries, argumentFields } = storageLimits;
+  if (typeof value === "string") return pythonText(shortenMiddle(value, argumentsBytes));
+  if (value === null || typeof value !== "object" || isWholeFloat(value)) return pythonText(value);
+  const digits = rawNumber(value);
+  if (digits !== undefined) return digits;
+  const isWhole = isLittle(value, argumentsBytes);
+  const inner = (one: unknown) => pythonValueText(one, isWhole ? depth : depth - 1);
+  const joined = <T>(all: readonly T[], most: number, textOf: (one: T) => string) => {
+    const shown = isWhole ? all : all.slice(0, depth > 0 ? most : 0);
+    return [...shown.map(textOf), ...(shown.length < all.length ? ["..."] : [])].join(", ");
+  };
+  if (Array.isArray(value)) return `[${joined(value, argumentEntries, inner)}]`;
+  if (!isPlainObject(value)) return `<${argumentsText([value])}>`;
+  const fieldText = (name: string) => `${pythonText(name)}: ${inner(value[name])}`;
+  return `{${joined(Object.keys(value), argumentFields, fieldText)}}`;
 }

@@ -43,6 +43,8 @@ export interface CallFacts extends CallUsage {
   readonly job?: string | undefined;
   /** The duration of the call's last attempt. */
   readonly ms?: number | undefined;
+  /** The categories of the Python warnings that the last attempt showed. Undefined if there were none. */
+  readonly warned?: readonly string[] | undefined;
 }
 
 export interface DoneEntry

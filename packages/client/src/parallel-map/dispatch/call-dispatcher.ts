@@ -35,13 +35,14 @@ import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
-import { adviseReader } from "../report/advice.js";
+import { adviseReader, howToReadWarnings, howToShowWarnings } from "../report/advice.js";
 import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { type ShownArguments, shownArgumentsOf } from "../report/shown-arguments.js";
 import { inWordsOfMap } from "../report/value-path.js";
+import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { placeCalls } from "./call-placement.js";
 import { JobSender } from "./job-sender.js";
@@ -78,6 +79,7 @@ export class CallDispatcher {
   readonly usages: CallUsages;
   /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
   readonly #told = new Set<string>();
+  readonly #warned = new WarnedCalls();
   readonly #definition: MapDefinition;
   readonly #rules: MapRules;
   readonly #report: MapReportBuilder;
@@ -115,6 +117,19 @@ export class CallDispatcher {
   get advice(): string | undefined {
     const { options, inputs } = this.#definition;
     return requestAdvice(this.usages, options, inputs.requests, this.#folder?.calls);
+  }
+
+  /** The line about the calls that warned, including those of earlier sessions. Undefined if none did. */
+  get warnedText(): string | undefined {
+    const { options } = this.#definition;
+    const folder = this.#folder;
+    const howToRead = (id: number) =>
+      folder === undefined
+        ? howToShowWarnings(options)
+        : howToReadWarnings(id, folder.paths.folder, options.advice, folder.nameInFolder);
+    const { total, done, failed } = this.#report;
+    const calls = Number.isFinite(total) ? total : done + failed;
+    return this.#warned.text(calls, howToRead, options.advice === "python");
   }
 
   /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
@@ -397,10 +412,16 @@ export class CallDispatcher {
     return ownArgs;
   }
 
+  #countWarnings(index: number, warned: unknown): void {
+    if (warned === undefined) return;
+    const number = this.#folder && otherTaskId(this.#folder.calls, index);
+    this.#warned.add({ index, ...number, categories: categoriesIn(warned) });
+  }
+
   #failed({ index, attempts, payload }: Outcome): object {
     const ownArgs = this.#letGo(index);
-    const shown =
-      ownArgs === undefined ? { args: [] } : shownArgumentsOf(this.#definition, ownArgs);
+    const { error } = payload as FailedCall;
+    const shown = ownArgs ? shownArgumentsOf(this.#definition, ownArgs, error) : { args: [] };
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = {
       index,
@@ -413,16 +434,18 @@ export class CallDispatcher {
     this.#tellOfKill(failure);
     const { name, message } = failure.error;
     this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
+    this.#countWarnings(index, failure.warned);
     this.#report.fail(failure);
     this.#folder?.failed(failure);
     return { status: "failed", ...failure };
   }
 
   #done({ index, attempts, payload }: Outcome): object {
-    const { value, durationMs, where, usage } = payload as DoneCall;
+    const { value, durationMs, where, usage, warned } = payload as DoneCall;
     this.#letGo(index);
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
+    this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
     if (usage && usage !== "found") this.#tellOfDraws(index, usage);
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
@@ -431,7 +454,7 @@ export class CallDispatcher {
       const ran =
         usage === "found"
           ? { attempt: attempts }
-          : { attempt: attempts, worker, host, job, ms: durationMs, ...usage };
+          : { attempt: attempts, worker, host, job, ms: durationMs, ...usage, warned };
       if (attempts > 0) this.#folder.finished(index, written, ran);
       return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }

@@ -292,6 +292,7 @@ export interface DoneCall {
   readonly durationMs?: number;
   readonly where?: CallLocation;
   readonly usage?: Measured | undefined;
+  readonly warned?: MapFailure["warned"];
 }
 
 /** A call that failed: its error, and where it ran as far as is known. */
@@ -320,19 +321,22 @@ export async function callEnds(
       failures.set(at, { error: error as Error, logTail: "", ...where });
     }
   }
+  const warnedAt = new Map(report.warned?.map(({ at, categories }) => [at, categories]));
   return report.durationsMs.map((durationMs, at) => {
     const index = indexes[at] as number;
     const failure = failures.get(at);
+    const warned = warnedAt.get(at);
     if (failure === undefined) {
       const payload: DoneCall = {
         value: values[at],
         durationMs,
         where,
         usage: report.usages?.[at],
+        warned,
       };
       return { index, ok: true, durationMs, payload };
     }
-    const payload: FailedCall = { ...failure, durationMs };
+    const payload: FailedCall = { ...failure, durationMs, ...(warned && { warned }) };
     const fault = { code: errorCodeOf(failure.error), death: null, memory: null, payload };
     return { index, ok: false, durationMs, fault };
   });

@@ -14,7 +14,7 @@ export interface MapFailure {
   readonly taskId?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
-  /** @internal The arguments in Python syntax, if the map was created in Python. */
+  /** @internal The arguments in Python syntax, if the function is a Python function. */
   readonly pythonArguments?: string | undefined;
   /** The error of the last attempt, with its remote stack trace. */
   readonly error: Error;
@@ -30,6 +30,8 @@ export interface MapFailure {
   readonly logTail: string;
   /** Duration of the last attempt in milliseconds; undefined if its worker was lost. */
   readonly durationMs?: number | undefined;
+  /** @internal The categories of the Python warnings that the last attempt showed. */
+  readonly warned?: readonly string[] | undefined;
 }
 
 /**

@@ -61,6 +61,36 @@ export function howToDebug(
   return ways.length === 0 ? "" : `to debug: ${ways.join(", or in a terminal ")}`;
 }
 
+/**
+ * Says where to read the warnings of a call.
+ *
+ * @param name - as for {@link howToGoOn}
+ */
+export function howToReadWarnings(id: number, folder: string, reader?: Reader, name?: string) {
+  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  // The terminal of a notebook or program may be in another folder.
+  const run = reader === "shell" ? asTyped(folder) : shellQuote(folder);
+  return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${which}`;
+}
+
+/** Says where to read the warnings of a map that has no run folder, and thus no logs. */
+export function howToShowWarnings(options: {
+  readonly verbose?: boolean | undefined;
+  readonly progress?: boolean | undefined;
+  readonly advice?: Reader;
+}): string {
+  const why = "this map keeps no logs: to read the warnings, run it with";
+  if (options.advice === "shell") return `${why} --output files`;
+  const turnedOn = (name: string) =>
+    options.advice === "python" ? `${name}=True` : `${name}: true`;
+  const lacking = [
+    ...(options.verbose === true ? [] : [turnedOn("verbose")]),
+    ...(options.progress === false ? [turnedOn("progress")] : []),
+  ];
+  if (lacking.length === 0) return "the warnings are in the output of the calls, above";
+  return `${why} ${lacking.join(" and ")}`;
+}
+
 /** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link howToGoOn}. */
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {

@@ -114,3 +114,15 @@ test("shows a failed call's attempts, location and last output", () => {
   expect(message).toContain(" 3 attempts, on n7, job 815_2:\n");
   expect(message).toMatch(/\n {2}last output:\n {4}step 1\n {4}step 2/);
 });
+
+test("Python exceptions that wrap different errors are different kinds of failure", () => {
+  const kind = (inner: string) => {
+    const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\nRuntimeError: no model`;
+    const fields = { name: "RuntimeError", pythonType: "builtins.RuntimeError", stack };
+    const error = Object.assign(new Error("no model"), fields);
+    return kindOf({ ...nowhere, index: 0, args: [], error });
+  };
+  expect(kind("KeyError: 'a'")).toBe(kind("KeyError: 'b'"));
+  expect(kind("KeyError: 'a'")).not.toBe(kind("OSError: 'a'"));
+  expect(kind("    | KeyError")).not.toBe(kind("    | OSError"));
+});

@@ -3,7 +3,7 @@
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { callName, counted } from "@acme/runtime/text";
+import { callName, counted, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
 import { messageLimits } from "./limits.js";
@@ -78,10 +78,25 @@ export function mapError(run: FailedRun): MapError {
 export function kindOf({ index, taskId = index, error }: MapFailure): string {
   const { name, message, errorTail } = error as Error & { errorTail?: string };
   // Prefer a program's error output, since the message contains its arguments, which differ between calls.
-  const words = `${name}: ${errorTail || message}`;
+  const words = `${name}: ${errorTail || message}${exceptionNames(error)}`;
   // Remove the numbers of tasks, processes and addresses from acme's own messages.
   if (isAcmeError(error) && !("exitCode" in error)) return words.replaceAll(/\d+/g, "");
   return words.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
+}
+
+/** Returns the class of a Python exception, also after it has been sent or stored; undefined for other errors. */
+export const pythonTypeOf = (error: Error): string | undefined =>
+  (error as { pythonType?: string }).pythonType;
+
+/**
+ * Lists the classes in a Python traceback. A library may wrap every error in the same exception, and a
+ * message that shows only the first of those would hide the other causes.
+ */
+function exceptionNames(error: Error): string {
+  if (pythonTypeOf(error) === undefined) return "";
+  // The members of an exception group have a margin.
+  const names = error.stack?.match(/(?<=^(?: +\| )?)[A-Za-z_][\w.<>]*(?=:|$)/gm);
+  return `\n${[...new Set(names)].sort().join(" ")}`;
 }
 
 function timesText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
@@ -112,10 +127,12 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
 /** Formats an error's name, message and stack, without acme's own frames. */
 export function stackText(error: Error, maxLines: number = messageLimits.stackLines): string {
   const stack = error.stack ?? "";
+  // Python has removed acme's frames and limited the length, and its last lines matter most.
+  if (pythonTypeOf(error) !== undefined) return stack;
   const head = `${error.name}: ${error.message}`;
   // Omit the stack of acme's own errors, since it contains no user code.
   const { code } = error as { code?: unknown };
-  if (isAcmeError(error) || String(code).startsWith("COMMAND_")) return head;
+  if (isAcmeError(error) || /^(?:COMMAND_|PYTHON_CRASHED)/.test(String(code))) return head;
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // The frames that called the function are the same for every call and do not help its author.
   const ours = lines.findIndex((line) => ourFrame.test(line));
@@ -170,7 +187,7 @@ export function recordOf({ index, args, error, ...facts }: MapFailure): FailureR
       name: error.name,
       message: error.message,
       code: errorCodeOf(error),
-      stack: stackText(error),
+      stack: shortenMiddle(stackText(error), messageLimits.listedStackChars),
     },
     attempts,
     worker,

@@ -7,8 +7,13 @@ export const messageLimits = Object.freeze({
   failuresWritten: 10_000,
   /** The number of calls listed when several failed with the same error. */
   indexesTold: 10,
-  /** The number of stack lines shown for a failure. */
+  /** The number of stack lines shown for a JavaScript error. */
   stackLines: 12,
+  /** The length of a stack in `failures.json`. The call's error file has all of it. */
+  listedStackChars: 8_000,
+  /** The line about calls that warned names this many categories, and this many calls for each. */
+  warnedCategories: 5,
+  warnedCalls: 3,
   /** The advised memory as a multiple of the highest measured peak. */
   memoryMargin: 1.2,
   /** A local map that asked for no resources gets advice only if a call took this long. */

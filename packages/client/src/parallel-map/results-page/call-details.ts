@@ -22,7 +22,7 @@ export async function readOutputs(
   { storedRun }: RunState,
   rows: readonly { readonly at: number; readonly hasFailed: boolean }[],
 ): Promise<Record<number, CallOutput>> {
-  const { logs, logChars, logsBytes } = reportLimits;
+  const { logs, logChars, logsBytes, stackChars } = reportLimits;
   const readLog = logReader(storedRun, { lastBytes: logChars });
   const outputs: Record<number, CallOutput> = {};
   let bytes = 0;
@@ -31,7 +31,7 @@ export async function readOutputs(
     const path = errorFilePath(storedRun.paths, id);
     const error = hasFailed && !isLink(path) ? readJson<{ stack?: unknown }>(path) : undefined;
     const stack =
-      typeof error?.stack === "string" ? shortenMiddle(error.stack, logChars) : undefined;
+      typeof error?.stack === "string" ? shortenMiddle(error.stack, stackChars) : undefined;
     const log = await readLog(id).catch(({ message }: Error) => `[not readable: ${message}]`);
     bytes += bytesOf({ log, stack });
     if (bytes > logsBytes) break;

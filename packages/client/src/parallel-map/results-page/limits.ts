@@ -20,6 +20,8 @@ export const reportLimits = Object.freeze({
   logs: 2_000,
   logChars: 8_000,
   logsBytes: 2_500_000,
+  /** The length of a stack trace, which counts towards `logsBytes`. A Python traceback always fits. */
+  stackChars: 40_000,
   /** Array previews: the number of calls, the arrays per call, and the total size. */
   previewCalls: 200,
   previewArrays: 8,

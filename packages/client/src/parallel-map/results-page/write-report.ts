@@ -20,7 +20,7 @@ import {
 } from "@acme/runs";
 import { shellQuote } from "@acme/runtime/text";
 import { ReportError } from "../../report.js";
-import { describeCalls, type RunDescription } from "../status/describe-run.js";
+import { describeCalls, type RunDescription, warnedLines } from "../status/describe-run.js";
 import type { RunEnd } from "../status/records.js";
 import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
@@ -101,7 +101,8 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   const calls = await state.calls();
   const opened = await openTable(state, calls);
   const { isFromPython, columns } = opened.table;
-  const run = await describeCalls(state, calls, isFromPython ? "python" : "shell");
+  const reader = isFromPython ? "python" : "shell";
+  const run = await describeCalls(state, calls, reader);
   const table = await readPageTable(opened);
   const causes = rowsByCause(table);
   const kept = fitting(table, rowsByPriority(table, causes));
@@ -132,6 +133,7 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
       ...new Set(
         [cause ?? [], opened.warnings, lostText(run), earlierCodeText(run, isFromPython)].flat(),
       ),
+      ...warnedLines(run, storedRun, reader),
     ],
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
     notes: [

@@ -196,5 +196,5 @@ function errorText(error: unknown): string {
   if (!(error instanceof Error)) return valueText(error);
   if (!(error instanceof PythonException)) return stackText(error, Number.POSITIVE_INFINITY);
   // Python has printed the traceback.
-  return (error.stack ?? "").replace(error.traceback, "").trimEnd();
+  return error.summary;
 }

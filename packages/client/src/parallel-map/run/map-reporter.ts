@@ -4,6 +4,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
 import type { RunPaths } from "@acme/runs";
+import { shortenMiddle } from "@acme/runtime/text";
 import type { Session } from "../../shell/session.js";
 import type { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import type { MapFailure } from "../errors/map-errors.js";
@@ -142,7 +143,7 @@ function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCal
   return {
     index,
     error: `${error.name}: ${error.message}`.slice(0, messageLimits.newsChars),
-    traceback: stackText(error).slice(0, messageLimits.newsChars),
+    traceback: shortenMiddle(stackText(error), messageLimits.newsChars),
     inputs: shownArgumentsText(failure),
     worker,
     output,

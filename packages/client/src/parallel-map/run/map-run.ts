@@ -446,6 +446,8 @@ export class MapRun<R, O extends Output = "files">
     if (advice !== undefined) this.#printer.resourceAdvice(advice);
     if (this.#session !== undefined) this.#printer.links(this.#session);
     this.#showWarnings();
+    const warned = this.#calls?.warnedText;
+    if (warned !== undefined) this.#printer.say(warned, "WARNING");
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.facts,

@@ -5,6 +5,7 @@ import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
 import { makeSubfolder, removeFile } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
+import { pythonTypeOf } from "../report/failure-text.js";
 import { readJson } from "../status/records.js";
 
 /**
@@ -34,7 +35,9 @@ export class ErrorFiles {
     this.#there.add(index);
     const { name, message, stack } = error;
     const code = "code" in error ? { code: String(error.code) } : {};
-    const what = { index, failed: new Date().toISOString(), name, message, ...code, stack };
+    const pythonType = pythonTypeOf(error);
+    const failed = new Date().toISOString();
+    const what = { index, failed, name, message, ...code, pythonType, stack };
     // Summarize the arguments now, since they may be large and should be freed when the call ends.
     const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
     this.#then(async () => {
@@ -46,12 +49,13 @@ export class ErrorFiles {
   }
 
   /** Rebuilds a failure from its journal entry, adding the stack and output from its error file if that exists. */
-  recall({ i, error: text, attempt = 1, worker = "", host = "", job = "" }: FailedEntry) {
+  recall({ i, error: text, attempt = 1, worker = "", host = "", job = "", warned }: FailedEntry) {
     const [name = "Error", ...words] = text.split(": ");
-    const kept = readJson<{ code?: string; stack?: string; logTail?: string }>(this.#path(i));
-    const { code, stack = text, logTail = "" } = kept ?? {};
-    const error = Object.assign(new Error(words.join(": ")), { name, stack }, code && { code });
-    return { error, attempts: attempt, worker, host, jobId: job, logTail };
+    const kept = readJson<Partial<Record<string, string>>>(this.#path(i));
+    const { code, pythonType, stack = text, logTail = "" } = kept ?? {};
+    const fields = { name, stack, ...(code && { code }), ...(pythonType && { pythonType }) };
+    const error = Object.assign(new Error(words.join(": ")), fields);
+    return { error, attempts: attempt, worker, host, jobId: job, logTail, warned };
   }
 
   forget(index: number): void {

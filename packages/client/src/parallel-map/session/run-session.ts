@@ -337,6 +337,11 @@ export class RunSession {
     this.#journal.add({ state: "larger", t: Date.now(), i, attempt, size });
   }
 
+  /** Returns the journal entry of a result that was kept from an earlier session. */
+  keptEntry(index: number): CallFacts | undefined {
+    return this.#run.kept.get(index)?.entry;
+  }
+
   /** Returns a call's failure or larger job size under an earlier coordinator. Such failures are not retried. */
   setback(index: number) {
     const since = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;

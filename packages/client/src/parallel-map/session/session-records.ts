@@ -20,7 +20,7 @@ export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry 
   const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
   const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
   const where = { attempt: failure.attempts, worker, host, job, code: codeHash, ms };
-  return { state: "failed", i, ...why, ...where };
+  return { state: "failed", i, ...why, ...where, warned: failure.warned };
 }
 
 type ProvenanceRecord = Parameters<typeof writeProvenance>[1];

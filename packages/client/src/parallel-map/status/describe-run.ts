@@ -11,6 +11,7 @@ import {
   folderOf,
   givenArguments,
   holdsNothing,
+  holdsSeveral,
   otherTaskId,
   ownerOf,
   plainEntries,
@@ -23,7 +24,9 @@ import {
   warningsOf,
 } from "@acme/runs";
 import type { Reader } from "@acme/runtime/text";
+import { howToReadWarnings } from "../report/advice.js";
 import { CallUsages } from "../report/call-usages.js";
+import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { otherAuthorOf } from "./run-author.js";
 import { type DetachedStatus, statusOf } from "./status.js";
@@ -73,6 +76,12 @@ export interface RunDescription {
   readonly advice: string | null;
   /** Warnings about the results, such as an input file that changed while calls ran; usually empty. */
   readonly warnings: readonly string[];
+  /** The calls that showed Python warnings, in input order, with the class names of those warnings. */
+  readonly warned: readonly {
+    readonly index: number;
+    readonly taskId?: number;
+    readonly categories: readonly string[];
+  }[];
   /** Total size of all result files in bytes, including the container. */
   readonly bytes: number;
   /** Path of the HDF5 container; null if there is none. */
@@ -136,6 +145,8 @@ export async function describeCalls(
   usages.kills = state.journal.kills;
   for (const { id, result } of all) if (result) usages.set(id, result.entry);
   const ended = results.length + failures.length;
+  const warned = warnedCalls(all, storedRun);
+  const counts = { warned, calls, done: results.length, failed: failures.length };
   const submitted = submissionIn(paths);
   const owner = submitted ? submitted.otherOwner : otherAuthorOf(storedRun);
   const held = await inspectFile(paths.container, ["result_0"]);
@@ -153,9 +164,7 @@ export async function describeCalls(
     created,
     owner: owner ?? null,
     output,
-    calls,
-    done: results.length,
-    failed: failures.length,
+    ...counts,
     missing: calls === null ? null : calls - ended,
     ofEarlierCode: countOfEarlierCode(results, storedRun),
     ...timesOf(all, storedRun),
@@ -181,8 +190,29 @@ export async function describeCalls(
     paths: inFiles.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),
-    warnings: warningsOf(run),
+    warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, reader)],
   };
+}
+
+function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescription["warned"] {
+  return all.flatMap(({ result, failure }, index) => {
+    const categories = categoriesIn((result?.entry ?? failure)?.warned);
+    return categories.length === 0 ? [] : { index, ...otherTaskId(calls, index), categories };
+  });
+}
+
+/** Returns the line about the calls that warned, or no line if none did. */
+export function warnedLines(
+  { warned, calls, done, failed }: Pick<RunDescription, "warned" | "calls" | "done" | "failed">,
+  { paths }: StoredRun,
+  reader: Reader,
+): string[] {
+  if (warned.length === 0) return [];
+  const all = new WarnedCalls();
+  for (const call of warned) all.add(call);
+  const name = holdsSeveral(paths.folder) ? paths.name : undefined;
+  const howToRead = (id: number) => howToReadWarnings(id, paths.folder, reader, name);
+  return [all.text(calls ?? done + failed, howToRead, reader === "python") ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {

@@ -1,0 +1,35 @@
+// The line about the calls that warned.
+import { expect, test } from "vitest";
+import { howToShowWarnings } from "./advice.js";
+import { WarnedCalls } from "./warned-calls.js";
+
+const howToRead = (id: number) => `see ${id}`;
+
+test("counts a call once, and names the most frequent category and its first calls first", () => {
+  const warned = new WarnedCalls();
+  expect(warned.text(40, howToRead)).toBeUndefined();
+  warned.add({ index: 2, categories: ["Rare"] });
+  for (const index of [30, 9, 20, 5]) warned.add({ index, categories: ["Slow"] });
+  warned.add({ index: 12, categories: ["Rare", "Slow"] });
+  warned.add({ index: 13, categories: [] });
+  expect(warned.text(40, howToRead)).toBe(
+    "6 of 40 calls warned: Slow (calls 5, 9, 12 and 2 more), Rare (calls 2, 12); see 5",
+  );
+});
+
+test("gives the number of a call that an update has moved", () => {
+  const warned = new WarnedCalls();
+  warned.add({ index: 0, taskId: 7, categories: ["Slow"] });
+  expect(warned.text(1, howToRead, true)).toBe(
+    "1 of 1 call warned: Slow (task_id 7 at results[0]); see 7",
+  );
+});
+
+test("names the options with which a map without files shows the warnings", () => {
+  expect(howToShowWarnings({ advice: "shell" })).toMatch(/with --output files$/);
+  expect(howToShowWarnings({})).toMatch(/with verbose: true$/);
+  expect(howToShowWarnings({ advice: "python", progress: false })).toMatch(
+    /with verbose=True and progress=True$/,
+  );
+  expect(howToShowWarnings({ verbose: true })).toMatch(/above$/);
+});

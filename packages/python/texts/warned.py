@@ -1,0 +1,129 @@
+"""Records the categories of the warnings that each call shows.
+
+Python's filters decide as usual, so a warning that a call ignores, records or turns into an error
+is not counted. Calls that show no warning do no extra work.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import sys
+import types
+import warnings
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+#: How many categories are reported for one call.
+CATEGORIES_MAX = 10
+
+#: An entry of ``warnings.filters`` as JSON: action, message, category, module and line.
+Filter = list[Any]
+
+# The hooks that are used here are private, and so unknown to type checkers.
+_warnings: Any = warnings
+
+
+def filters() -> list[Filter]:
+    """Returns the filters of this process. Categories are named, so that none must be imported."""
+    return [
+        [action, _pattern(message), _full_name(category), _pattern(module), line]
+        for action, message, categories, module, line in _warnings.filters
+        # `simplefilter` also accepts a tuple of categories.
+        for category in (categories if isinstance(categories, tuple) else [categories])
+    ]
+
+
+class Warned:
+    """Intercepts the warnings that pass the filters of this process."""
+
+    def __init__(self, kernel_filters: Sequence[Filter]) -> None:
+        self._kernel_filters = kernel_filters
+        self._categories: dict[str, None] = {}
+        self._is_watching = False
+        # Importing a spare process's packages may have shown warnings already.
+        self._has_shown = True
+        self._show, self._write = _warnings._showwarnmsg, _warnings._showwarnmsg_impl
+        # The public `showwarning` will not do, since logging and astropy replace it.
+        _warnings._showwarnmsg = self._intercept
+
+    @contextlib.contextmanager
+    def watching(self) -> Iterator[None]:
+        """Surrounds a call."""
+        if self._has_shown:
+            self._has_shown = False
+            _forget_shown()
+        self._is_watching = True
+        try:
+            yield
+        finally:
+            self._is_watching = False
+
+    def take(self) -> list[str]:
+        """Returns the names of the categories that the last call has shown."""
+        categories, self._categories = self._categories, {}
+        return list(categories)[:CATEGORIES_MAX]
+
+    def _intercept(self, message: warnings.WarningMessage) -> None:
+        self._has_shown = True
+        if self._is_watching and not self._is_recorded():
+            if self._is_ignored_by_kernel(message):
+                return
+            self._categories[message.category.__name__] = None
+        self._show(message)
+
+    def _is_recorded(self) -> bool:
+        """Whether ``catch_warnings(record=True)`` collects warnings instead of showing them."""
+        # With Python 3.14's context-aware warnings, the list is in a context variable.
+        context = getattr(warnings, "_get_context", lambda: None)()
+        has_log = getattr(context, "log", None) is not None
+        return has_log or _warnings._showwarnmsg_impl is not self._write
+
+    def _is_ignored_by_kernel(self, message: warnings.WarningMessage) -> bool:
+        """Whether a loop in the notebook would hide the warning.
+
+        The kernel's filters are not installed, because they would override those with which
+        libraries raise or record warnings, and could thus change results.
+        """
+        if not self._kernel_filters:
+            return False
+        # In a loop, the filters that calls have added would come before those of the kernel.
+        added = [one for one in filters() if one not in self._kernel_filters]
+        categories = {_full_name(one) for one in message.category.__mro__}
+        module_name = _module_of(message.filename)
+        for action, text, category, module, line in [*added, *self._kernel_filters]:
+            if (
+                category in categories
+                and line in (0, message.lineno)
+                and re.match(text, str(message.message), re.IGNORECASE)
+                and re.match(module, module_name)
+            ):
+                return bool(action == "ignore")
+        return False
+
+
+def _forget_shown() -> None:
+    """Makes Python show warnings again that it shows only once per place and process."""
+    _warnings.onceregistry.clear()
+    # Any change of the filters invalidates the record of shown warnings in every module.
+    with warnings.catch_warnings():
+        pass
+
+
+def _pattern(given: re.Pattern[str] | str | None) -> str:
+    # Python's default filters have plain strings, which must match as a whole.
+    if isinstance(given, str):
+        return re.escape(given) + "$"
+    return "" if given is None else given.pattern
+
+
+def _full_name(category: Any) -> str:
+    return f"{getattr(category, '__module__', '')}.{getattr(category, '__qualname__', '')}"
+
+
+def _module_of(filename: str) -> str:
+    """Returns the name of the running module that a warning is attributed to."""
+    frame: types.FrameType | None = sys._getframe()
+    while frame is not None and frame.f_code.co_filename != filename:
+        frame = frame.f_back
+    return filename if frame is None else str(frame.f_globals.get("__name__"))
