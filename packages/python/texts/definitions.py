@@ -300,8 +300,11 @@ def _reduce_lazy_import(value: Any) -> Any:
 def _reduce_forward_reference(value: Any) -> Any:
     """Omits the globals that a ``ForwardRef`` has from Python 3.14 on: they are the whole notebook.
 
-    Without them, it is evaluated in the module of the class or function that owns it.
+    Without them, it is evaluated in the module of the class or function that owns it. A quoted hint
+    has no globals, and is left as it is, since stored runs have its fingerprint.
     """
+    if value.__globals__ is None:
+        return None
     make, args, (_, slots), *_ = value.__reduce_ex__(5)
     slots = {name: None if name in _FORWARD_CONTEXT else one for name, one in slots.items()}
     return make, args, (None, {**slots, "__arg__": value.__forward_arg__})

@@ -7,6 +7,7 @@ from test_maps import setUpModule  # noqa: F401
 from test_surroundings import InNotebook, write
 
 from acme_js import MapError
+from acme_js._programs import definitions
 
 
 class Cells(InNotebook):
@@ -54,6 +55,10 @@ class Python314(Cells):
             "    return repr((Tree(Tree(), [Leaf()]), Pair(x), Link().to, hints, parent))",
         )
         self.assert_like_loop(1)
+
+    def test_a_quoted_hint_is_fingerprinted_by_its_whole_state_as_in_stored_runs(self) -> None:
+        self.cell("import typing", "[quoted] = typing.List['Node'].__args__")
+        self.assertIsNone(definitions.reduce_machinery(self.main.quoted))
 
     def test_an_edited_forward_reference_is_a_change(self) -> None:
         cell = "import dataclasses\n@dataclasses.dataclass\nclass Node:\n    to: {} = None"
