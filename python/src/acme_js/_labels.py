@@ -161,7 +161,8 @@ class _Labeller:
 
 def _shortened(texts: list[str]) -> list[str]:
     """Keeps the beginning of each long text, and the part where the texts start to differ."""
-    common = os.path.commonprefix(texts)
+    columns = enumerate(zip(*texts, strict=False))
+    common = min(texts, key=len)[: next((at for at, one in columns if len(set(one)) > 1), None)]
     start = max(common.rfind(" ") + 1, len(common) - LABEL_START_CHARS)
 
     def shorten(text: str) -> str:
