@@ -21,6 +21,10 @@ export interface PickledFunction {
   readonly positional: readonly string[];
   /** Folders with the user's modules. Relative paths are resolved against the working directory. */
   readonly path: readonly string[];
+  /** The kernel's `sys.path`, with the kinds that `search_path.py` defines. Absent up to version 0.4.0. */
+  readonly searchPath?: readonly (readonly [folder: string, kind: string])[] | undefined;
+  /** The versions of the packages that the kernel has loaded. A call that imports another one warns. */
+  readonly versions?: Readonly<Record<string, string>> | undefined;
   /** The files of the user's modules that the kernel has loaded, by module name. */
   readonly modules?: Readonly<Record<string, string>> | undefined;
   /** The names of those modules that an import would not find. */

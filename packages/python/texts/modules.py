@@ -16,6 +16,8 @@ from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec
 from typing import Any
 
+from . import search_path
+
 
 class StoredModules:
     """A finder for ``sys.meta_path``.
@@ -123,7 +125,7 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
         sys.path.insert(0, os.getcwd())
         return facts["module"], StoredModules(texts, {})
 
-    sys.path[:0] = _users_folders(facts)
+    search_path.apply(_search_path(facts))
     path = facts.get("path", facts["filename"])
     folder = os.path.dirname(path) if "path" in facts else os.getcwd()
     texts[path] = facts["text"]
@@ -157,6 +159,17 @@ def project_of(facts: dict[str, Any]) -> list[str]:
     """The folders that certainly hold the user's files."""
     own = [os.path.dirname(facts["path"])] if "path" in facts else []
     return [os.getcwd(), *own, *_users_folders(facts)]
+
+
+def installed_path(facts: dict[str, Any]) -> list[search_path.Entry]:
+    """The kernel's ``sys.path`` without the user's folders, which a spare process must not see."""
+    return [one for one in _search_path(facts) if one[0] not in facts["pickled"]["path"]]
+
+
+def _search_path(facts: dict[str, Any]) -> list[search_path.Entry]:
+    pickled = facts.get("pickled", {})
+    # Runs of 0.4.0 and earlier have only the user's folders, which come first.
+    return pickled.get("searchPath") or [(one, "added") for one in pickled.get("path", ())]
 
 
 def _users_folders(facts: dict[str, Any]) -> list[str]:

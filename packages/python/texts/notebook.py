@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import importlib
 import json
 import pickle
-import re
 import sys
 from collections.abc import Mapping
 from typing import Any
 
-from . import archive, pools, settings, source
+from . import archive, missing_names, pools, settings, source
 from .openers import after_import
 
 
@@ -57,17 +57,17 @@ class Function:
         args = [keywords.pop(name) for name in self._facts["positional"]]
         return function.call(*args, **keywords)
 
-    def advice(self, error: BaseException, message: str) -> list[str]:
+    def advice(self, error: BaseException) -> list[str]:
         """Explains an error that the same call would probably not raise in the kernel."""
-        if isinstance(error, NameError) or "__main__" in message:
-            named = re.findall(r"(?:'|__main__\.)(\w+)", message)
-            present = vars(sys.modules["__main__"])
-            for name in named:
-                if name in self._kernel_names and name not in present:
-                    return [
-                        f"The notebook has {name}, but a call gets only what its code names. "
-                        f"Name it in {self._name}, for example in a line `_ = {name}`."
-                    ]
+        missing = set(self._kernel_names) - vars(sys.modules["__main__"]).keys()
+        # Examining the user's objects may raise, which must not hide the call's own error.
+        with contextlib.suppress(Exception):
+            if names := ", ".join(missing_names.looked_up(error, missing)):
+                return [
+                    f"The notebook has {names}, but a call gets only what its code names. Name "
+                    f"{'them' if ',' in names else 'it'} in {self._name}, for example in a line "
+                    f"`_ = {names}`."
+                ]
         if isinstance(error, AttributeError) and (name := getattr(error, "name", None)):
             owner = getattr(error, "obj", None)
             if isinstance(owner, type(sys)) or type(owner).__module__ not in _NOT_EXTENDED:

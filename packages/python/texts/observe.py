@@ -21,6 +21,8 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+from . import versions
+
 #: A file's size, mtime, inode, ctime and device. The times are in nanoseconds.
 Stamp = tuple[int, int, int, int, int]
 #: The kind of event, the file's path, and a detail: its stamp, hash or former path.
@@ -189,10 +191,10 @@ class Caches:
 class Reports:
     """Builds a report from the events of the import and of each call."""
 
-    def __init__(self, observer: Observer, stored: Any) -> None:
+    def __init__(self, observer: Observer, stored: Any, in_kernel: Mapping[str, str]) -> None:
         self._observer = observer
         self._stored = stored
-        self._imports = Imports(observer.places)
+        self._imports = Imports(observer.places, in_kernel)
         self._modules: dict[str, str | None] = {}
         #: Files opened for update. They may still be open, so a later call may write to them.
         self._updated: dict[str, Stamp] = {}
@@ -215,6 +217,8 @@ class Reports:
             # A compiled module has no source to store, so treat it as a data file.
             events += [("read", path, _stamp(path)) for path in compiled]
             report = {name: value for name, value in self._files(events).items() if value}
+        if self._imports.mismatches:
+            report["mismatches"], self._imports.mismatches = self._imports.mismatches, []
         caches = self._observer.caches.take()
         if caches:
             report["caches"] = caches
@@ -286,13 +290,16 @@ class Reports:
 class Imports:
     """Tracks new entries in ``sys.modules`` and the versions of their packages."""
 
-    def __init__(self, places: Any) -> None:
+    def __init__(self, places: Any, in_kernel: Mapping[str, str]) -> None:
         self._places = places
+        self._in_kernel = in_kernel
+        #: The packages whose version is not the one that the kernel has loaded.
+        self.mismatches: list[dict[str, str]] = []
         self._names: set[str] = set()
         self._count = 0
         self._is_reported = False
         self._packages: dict[str, str] = {}
-        self._versions_by_folder: dict[str, dict[str, str]] = {}
+        self._versions = versions.Versions()
 
     def scan(self) -> list[str]:
         """Returns the files of newly imported user modules that have no source."""
@@ -302,33 +309,18 @@ class Imports:
         self._count = len(modules)
         compiled = []
         for name in modules.keys() - self._names:
-            # Read __dict__ directly, since normal attribute access would load a lazy module.
-            members = _members(modules[name])
+            members = versions.members_of(modules[name])
             path = members.get("__file__")
             if not isinstance(path, str):
                 continue
-            if "." not in name and "-packages/" in path:
-                self._add_package(name, path, members.get("__version__"))
+            if version := self._versions.of(name, members):
+                self._packages[name] = version
+                if (in_kernel := self._in_kernel.get(name, version)) != version:
+                    self.mismatches.append({"name": name, "inCall": version, "inKernel": in_kernel})
             elif not path.endswith(".py") and self._places.is_users_module(os.path.abspath(path)):
                 compiled.append(self._places.absolute(path))
         self._names = set(modules)
         return compiled
-
-    def _add_package(self, name: str, path: str, version: object) -> None:
-        if not isinstance(version, str):
-            version = self._versions_in(path.rpartition("-packages/")[0]).get(name.lower())
-        if version:
-            self._packages[name] = version
-
-    def _versions_in(self, stem: str) -> dict[str, str]:
-        """Reads versions from folder names, as importlib.metadata is slower than many calls."""
-        if stem not in self._versions_by_folder:
-            names = []
-            with contextlib.suppress(OSError):
-                names = [one for one in os.listdir(f"{stem}-packages") if one.endswith("-info")]
-            parts = (name.rpartition(".")[0].lower().partition("-") for name in names)
-            self._versions_by_folder[stem] = {name: version for name, _, version in parts}
-        return self._versions_by_folder[stem]
 
     def take_environment(self) -> dict[str, Any]:
         if self._is_reported and not self._packages:
@@ -336,14 +328,6 @@ class Imports:
         packages, self._packages, self._is_reported = self._packages, {}, True
         version, prefix = sys.version.split()[0], os.path.realpath(sys.prefix)
         return {"environment": {"version": version, "prefix": prefix, "packages": packages}}
-
-
-def _members(module: object) -> Mapping[str, Any]:
-    try:
-        members: Mapping[str, Any] = object.__getattribute__(module, "__dict__")
-    except AttributeError:
-        return {}
-    return members
 
 
 def _has_children() -> bool:

@@ -161,10 +161,12 @@ class Calls:
 
     def prepare(self, facts: dict[str, Any]) -> None:
         self._observe(facts)
-        self._spare = Spare([*NOTEBOOK_PROGRAMS, *facts["packages"]], self._observer)
+        packages = [*NOTEBOOK_PROGRAMS, *facts["packages"]]
+        self._spare = Spare(packages, modules.installed_path(facts), self._observer)
 
     def suits(self, facts: dict[str, Any]) -> bool:
-        return self._spare.suits(modules.project_of(facts), facts["pickled"].get("modules", ()))
+        project, path = modules.project_of(facts), modules.installed_path(facts)
+        return self._spare.suits(project, path, facts["pickled"].get("modules", ()))
 
     def load(self, facts: dict[str, Any]) -> bool:
         """Loads the function.
@@ -179,7 +181,8 @@ class Calls:
         module, stored = modules.prepare(facts)
         self._finder.replace(stored.texts, stored.paths)
         self._observe(facts)
-        self.reports = observe.Reports(self._observer, self._finder)
+        in_kernel = facts.get("pickled", {}).get("versions", {})
+        self.reports = observe.Reports(self._observer, self._finder, in_kernel)
         self.draws = draws.Draws(module)
         self.warned = Warned(facts.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**facts, "module": module})
@@ -277,7 +280,7 @@ def _described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str,
         advice.append("Named inputs and columns are keyword arguments: **_ takes those not needed.")
     lines = "".join(traceback.format_list(own)).rstrip()
     if notebook is not None:
-        advice += notebook.advice(error, message) if depth == 0 else []
+        advice += notebook.advice(error) if depth == 0 else []
         for filename, cell in notebook.cells.items():
             lines, printed = (one.replace(f'File "{filename}"', cell) for one in (lines, printed))
     cause = error.__cause__ or (None if error.__suppress_context__ else error.__context__)

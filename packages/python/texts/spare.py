@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from . import search_path
 from .openers import Opener
 
 _stat = os.stat
@@ -17,11 +18,15 @@ _stat = os.stat
 class Spare:
     """Imports packages in advance. ``observer`` must be installed, to see the files they open."""
 
-    def __init__(self, packages: Iterable[str], observer: Any) -> None:
+    def __init__(
+        self, packages: Iterable[str], path: list[search_path.Entry], observer: Any
+    ) -> None:
         self._observer = observer
+        self._path = path
+        search_path.apply(path)
         # Installing or removing a package changes its folder on `sys.path`.
         installed = [one for one in sys.path if one.endswith("-packages")]
-        self._stamps = {path: _stamp(path) for path in installed}
+        self._stamps = {one: _stamp(one) for one in installed}
         #: Whether each path that an import checked existed.
         self._existed: dict[str, bool] = {}
         with self._noting_lookups():
@@ -29,8 +34,8 @@ class Spare:
                 importlib.import_module(name)
         modules = [one for one in list(sys.modules.values()) if type(one) is type(sys)]
         files = [vars(one).get("__file__") for one in modules]
-        files += [sys.executable, *(path for _, path, _ in observer.events)]
-        self._stamps.update({path: _stamp(path) for path in files if isinstance(path, str)})
+        files += [sys.executable, *(one for _, one, _ in observer.events)]
+        self._stamps.update({one: _stamp(one) for one in files if isinstance(one, str)})
 
     @contextlib.contextmanager
     def _noting_lookups(self) -> Iterator[None]:
@@ -53,15 +58,18 @@ class Spare:
         finally:
             vars(os).update(originals)
 
-    def suits(self, project: list[str], users_modules: Iterable[str]) -> bool:
+    def suits(
+        self, project: list[str], path: list[search_path.Entry], users_modules: Iterable[str]
+    ) -> bool:
         """Whether a process that started now would be in the same state after these imports."""
         importlib.invalidate_caches()
         return (
             project == self._observer.places.project
+            and path == self._path
             and all(kind != "module" for kind, _, _ in self._observer.events)
             and sys.modules.keys().isdisjoint(users_modules)
-            and all(_stamp(path) == stamp for path, stamp in self._stamps.items())
-            and all(os.path.exists(path) == was for path, was in self._existed.items())
+            and all(_stamp(one) == stamp for one, stamp in self._stamps.items())
+            and all(os.path.exists(one) == was for one, was in self._existed.items())
         )
 
 

@@ -18,8 +18,12 @@ class UsersModules:
     """The user's modules. Paths in the working directory are relative, so projects can move."""
 
     def __init__(self) -> None:
-        #: The folders on ``sys.path`` that a worker's interpreter would not have by default.
+        #: The folders on ``sys.path`` that hold the user's modules, and not installed packages.
         self.folders = _users_folders()
+        #: All of ``sys.path``, as ``search_path.py`` describes it for workers.
+        self.search_path = [
+            (portable_path(folder), kind) for folder, kind in program("search_path").describe()
+        ]
         places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
         self._places = places
         self._loaded_count = len(sys.modules)
@@ -51,12 +55,15 @@ class UsersModules:
         text = "".join(f"import {one}\n" for one in names)
         pinned = {module: os.path.abspath(path) for module, path in self.pinned.items()}
         stored = program("modules").StoredModules({file: text}, {**pinned, name: file})
+        # Workers also inherit folders that were added to PYTHONPATH after this process started.
         variable = os.environ.get("PYTHONPATH")
-        inherited = variable.split(os.pathsep) if variable else []
-        first = map(os.path.abspath, self.folders + inherited)
-        # Workers do not get the zip files that this process has added.
-        others = [one for one in sys.path if isinstance(one, str) and not one.endswith(".zip")]
-        search = program("imports").Search(stored, self._places, [*first, *others])
+        inherited = list(map(os.path.abspath, variable.split(os.pathsep))) if variable else []
+        entries = [(os.path.abspath(folder), kind) for folder, kind in self.search_path]
+        own = [folder for folder, kind in entries if kind in ("standard", "installed")]
+        path = program("search_path").merged(inherited + own, entries, lambda _: None)
+        # The entries that are no files belong to the import hooks of editable installations.
+        path += [one for one in sys.path if isinstance(one, str) and one.endswith("__path_hook__")]
+        search = program("imports").Search(stored, self._places, path)
         try:
             search.follow(name)
         except Exception:

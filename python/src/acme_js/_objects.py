@@ -55,6 +55,8 @@ class PickledMap:
             "details": found.details,
             "positional": calls.positional,
             "path": found.users_modules.folders,
+            "searchPath": found.users_modules.search_path,
+            "versions": program("versions").loaded(),
             "modules": found.users_modules.files,
             "pinned": list(found.users_modules.pinned),
             "packages": found.packages(initializer[0]),

@@ -25,7 +25,8 @@ FILES = {
 
 def in_process(modules: UsersModules) -> list[Any]:
     function = {"text": "import model", "filename": "<pickled function>", "name": "f"}
-    request = {"oldest": [3, 9], "function": {**function, "pickled": {"path": modules.folders}}}
+    pickled = {"path": modules.folders, "searchPath": modules.search_path}
+    request = {"oldest": [3, 9], "function": {**function, "pickled": pickled}}
     command = [sys.executable, str(FOLDER / "acme-python.py"), "check"]
     answer = subprocess.check_output(command, input=json.dumps(request), text=True)
     return [tuple(one) for one in json.loads(answer)["modules"]]

@@ -136,6 +136,21 @@ class Warm(InFolder):
             Path("more").touch()
             self.assertEqual(results(lambda _: library.VERSION), [21])
 
+    def test_a_spare_imports_from_an_added_folder_and_serves_no_other_path(self):
+        for version in 1, 2:
+            os.makedirs(f"v{version}/site-packages")
+            text = f"import os; K, PID = {version}, os.getpid()"
+            Path(f"v{version}/site-packages/a_solver.py").write_text(text)
+        self.addCleanup(sys.modules.pop, "a_solver")
+        with mock.patch.object(sys, "path", [*sys.path, os.path.abspath("v1/site-packages")]):
+            solver = importlib.import_module("a_solver")
+            results(lambda _: solver.K)
+            waiting = spare()
+            self.assertEqual(results(lambda _: (solver.K, solver.PID)), [(1, waiting)])
+            spare()
+            sys.path.insert(0, os.path.abspath("v2/site-packages"))
+            self.assertEqual(results(lambda _: solver.K), [2])
+
     def test_threads_do_not_wait_for_each_other(self):
         def wait(name):
             Path(f"{name}.begun").touch()

@@ -133,6 +133,8 @@ class SlotProcess implements ObservedProcess {
   readonly #release: (() => void) | undefined;
   /** Set while this process is a spare. Resolves to whether its imports succeeded. */
   #preparing: Promise<boolean> | undefined;
+  /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
+  readonly #mismatches: string[] = [];
   #isLoaded = false;
   #calls = 0;
   /** True if this process must not run another call. */
@@ -226,6 +228,7 @@ class SlotProcess implements ObservedProcess {
       held = this.#python.held;
       return value;
     } finally {
+      this.#warnOfMismatches();
       const { usage, randomStates } = this.#python;
       context.usage = { ...(await this.#meter.stop(usage)), ...(randomStates && { randomStates }) };
       const finish = () => {
@@ -315,6 +318,19 @@ class SlotProcess implements ObservedProcess {
   #reportFiles(isImport: boolean): void {
     const none = { reads: [], writes: [], modules: [], wroteNothing: false };
     this.#context.files?.observe(this, { ...none, ...this.#python.files, isImport });
+    for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
+      this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
+    }
+  }
+
+  /** Warns after a call or a failed import. One text covers both, since only a call's first warning is shown. */
+  #warnOfMismatches(): void {
+    if (this.#mismatches.length === 0) return;
+    this.#context.warn?.(
+      `it imported ${this.#mismatches.splice(0).sort().join(", ")}, so results may differ from a ` +
+        "loop's: restart the kernel if you have installed packages since it started, or else " +
+        `install the kernel's versions for ${this.#spec.executable}`,
+    );
   }
 
   /** The part of the worker's memory that a call may use; infinite outside of a worker. */

@@ -69,6 +69,8 @@ interface ProcessFiles {
     readonly prefix: string;
     readonly packages: Readonly<Record<string, string>>;
   };
+  /** The newly imported packages whose versions differ from those that a notebook's kernel has loaded. */
+  readonly mismatches?: readonly Readonly<Record<"name" | "inCall" | "inKernel", string>>[];
   /** Whether the request failed without writing anything except printed output. */
   readonly wroteNothing: boolean;
 }
