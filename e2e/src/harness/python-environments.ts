@@ -13,6 +13,7 @@ export interface PythonEnvironment {
 }
 
 const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
+const condaForge = ["--override-channels", "--channel", "conda-forge"];
 const systemPython = "/usr/bin/python3";
 /** Names of modules are not always those of packages. */
 const importEach = `
@@ -115,10 +116,22 @@ export function interpreterOfRelease(release: string): string {
   mkdirSync(join(cache, "acme-bench"), { recursive: true });
   inTurn(`${folder}.lock`, () => {
     if (existsSync(made)) return;
-    const channel = ["--override-channels", "--channel", "conda-forge"];
-    run("micromamba", ["create", "--yes", "--prefix", folder, ...channel, `python=${release}`]);
+    run("micromamba", ["create", "--yes", "--prefix", folder, ...condaForge, `python=${release}`]);
   });
   return made;
+}
+
+/**
+ * Returns the minor version of the newest Python 3 on conda-forge, such as 15. Prereleases do not count.
+ *
+ * @throws Error if there is no `micromamba`, or it cannot reach the channel
+ */
+export function newestMinorVersion(): number {
+  const found = JSON.parse(run("micromamba", ["search", "--json", ...condaForge, "python>=3.10"]));
+  const builds: readonly { readonly version: string }[] = found.result.pkgs;
+  return Math.max(
+    ...builds.map(({ version }) => Number(/^3\.(\d+)\.\d+$/.exec(version)?.[1] ?? 0)),
+  );
 }
 
 /** Files of tests that run side by side make one environment once. */

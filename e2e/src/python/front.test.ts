@@ -24,6 +24,16 @@ it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_import_search"),
 );
 
+it("gives calls the kernel's packages, and finds Node", { timeout: 300_000 }, (context) =>
+  expectFrontTests(
+    pythonFor(context),
+    "test_packages.Order",
+    "test_packages.AddedFolders.test_they_keep_their_order_and_count_as_installed",
+    "test_missing_names.Evidence",
+    "test_node",
+  ),
+);
+
 it("continues a run of 0.3.0", { timeout: 300_000 }, (context) => {
   let python = pythonFor(context);
   try {

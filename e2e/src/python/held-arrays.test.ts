@@ -199,7 +199,7 @@ const allSteps = ["open", "write", "fsync", "link", "unlink"].flatMap((call) =>
   ["before", "after"].map((when) => ({ role: "worker", when, call, match: "f_0.h5" })),
 );
 
-/** Each takes a new worker, so all are tried only with the systems `python-3.9` and `python-3.14`. */
+/** Each takes a new worker, so all are tried only with the systems `python-3.9` and `python-newest`. */
 const steps =
   process.env.ACME_TEST_PYTHON === undefined
     ? allSteps.filter(({ when, call }) => when === "before" && call === "write")

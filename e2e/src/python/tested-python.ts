@@ -1,5 +1,5 @@
 // The interpreter that the tests of Python functions use: `python3`, or the release that
-// ACME_TEST_PYTHON names, as the systems `python-3.9` and `python-3.14` do.
+// ACME_TEST_PYTHON names, as the systems `python-3.9` and `python-newest` do.
 import { interpreterOfRelease } from "../harness/python-environments.js";
 
 export function testedPython(): string {

@@ -1,0 +1,45 @@
+// Runs python/tests/front on every minor version of Python that the package supports, up to the newest
+// on conda-forge. A new file in that folder, and a new release of Python, are included automatically.
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { it } from "vitest";
+import {
+  install,
+  interpreterOfRelease,
+  newestMinorVersion,
+} from "../harness/python-environments.js";
+import { expectFrontTests } from "../python/front-tests.js";
+import { repositoryRoot } from "../tidy/repository.js";
+
+const timeout = 1_800_000;
+const oldest = 10;
+const newest = newestMinorVersion();
+const releases = Array.from({ length: newest - oldest + 1 }, (_, at) => `3.${newest - at}`);
+const packages = ["cloudpickle", "numpy", "pandas"];
+
+function modulesFor(release: string): string[] {
+  return (
+    readdirSync(join(repositoryRoot, "python/tests/front"))
+      .flatMap((file) => /^(test_\w+)\.py$/.exec(file)?.[1] ?? [])
+      // The stored runs of earlier versions hold bytecode of Python 3.11.
+      .filter((name) => name !== "test_migration" || release === "3.11")
+      // The other class of that file watches idle Node processes for minutes; `python-here` runs it.
+      .map((name) => (name === "test_warm" ? "test_warm.Warm" : name))
+  );
+}
+
+it.for(releases)("the front's tests pass on Python %s", { timeout }, (release) => {
+  const { python } = install("front", packages, interpreterOfRelease(release));
+  return expectFrontTests(python, ...modulesFor(release));
+});
+
+it("names the variables that DuckDB, statsmodels and Brian2 miss", { timeout }, () => {
+  // These libraries take a while to support a new release.
+  const interpreter = interpreterOfRelease(`3.${newest - 1}`);
+  const { python } = install(
+    "texts",
+    [...packages, "duckdb", "statsmodels", "brian2"],
+    interpreter,
+  );
+  return expectFrontTests(python, "test_missing_names.Libraries");
+});
