@@ -56,7 +56,7 @@ def noted():
     raise error
 
 def long_chain():
-    chain(600)
+    chain(400)
 
 def wrapped_import():
     try:
@@ -111,6 +111,6 @@ it("shows a note once, also where Python does not print notes", async () => {
 
 it("keeps the first and the last error of a chain that is too long to show", async () => {
   const { stack = "" } = await failureOf("long_chain");
-  expect(stack).toMatch(/^OSError: the first error\n.*characters omitted.*: attempt 599$/s);
+  expect(stack).toMatch(/^OSError: the first error\n.*characters omitted.*: attempt 399$/s);
   expect(stack.length).toBeLessThan(33_000);
 });

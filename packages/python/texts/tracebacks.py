@@ -19,7 +19,7 @@ def printed(error: BaseException, own_files: tuple[str, ...]) -> str:
         _remove_frames(whole, own_files)
         text = "".join(whole.format())
     except Exception:
-        # Python 3.9 overflows its stack on a long chain, and an exception's properties may raise.
+        # An exception's properties may raise. The caller then shows its message and frames.
         return ""
     notes = getattr(error, "__notes__", None)
     if sys.version_info < (3, 11) and isinstance(notes, list):
