@@ -281,7 +281,12 @@ export class CallDispatcher {
       if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
     };
     const onMissing = (language: string | null) => this.#tellOfMissing(language);
-    const onWarning = (text: string) => this.#folder?.warn(text);
+    const onWarning = (text: string) => {
+      // A notebook keeps only the messages that the printer marks as warnings.
+      if (this.#definition.options.advice === "python") this.#printer.warnOfResults(text);
+      else client?.session.warnOnce("program", text);
+      this.#folder?.warn(text);
+    };
     const listener = { onEvent, onLog, onWarning, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);
     if (this.ownJobs === undefined) return new TaskSender(client, task, listener);

@@ -80,7 +80,7 @@ export interface SenderListener {
   onEvent(event: MapEvent): void;
   /** Receives the output of a call, if it should be shown. */
   onLog(index: number, text: string): void;
-  /** Receives a warning about a program's result. The warning has already been printed. */
+  /** Receives each distinct warning about a call once. */
   onWarning(text: string): void;
   /**
    * Called if no more tasks can be sent, for example because the function cannot be serialized or the

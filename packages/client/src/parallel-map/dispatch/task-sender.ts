@@ -217,9 +217,7 @@ export class TaskSender implements CallSender {
     if (warning === undefined || this.#warnings.has(warning.text)) return;
     if (this.#warnings.add(warning.text).size > dispatchLimits.programWarnings) return;
     const taskId = this.#task.idOf(indexes[warning.at] as number);
-    const message = `call ${taskId}, and perhaps others: ${warning.text}`;
-    this.#session.warnOnce("program", message);
-    this.#listener.onWarning(message);
+    this.#listener.onWarning(`call ${taskId}, and perhaps others: ${warning.text}`);
   }
 
   async #gaveNothing(
