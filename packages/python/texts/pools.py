@@ -16,7 +16,7 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from . import modules, observe, openers
+from . import modules, observe, openers, search_path
 from .places import Places
 
 #: An upper bound on a call's variables, which are a few numbers and one path.
@@ -90,6 +90,7 @@ def _install(stored: Any, project: list[str], journal: int) -> Any:
 
 def adopt(
     stored: tuple[dict[str, str], dict[str, str]],
+    sites: list[str],
     observed: tuple[list[str], Any],
     descriptor: Any,
     applied: bytes,
@@ -104,6 +105,7 @@ def adopt(
         for name in os.environ.keys() - environment.keys():
             del os.environ[name]
         os.environ.update(environment)
+    search_path.run_startup_code(sites)
     finder = modules.StoredModules(*stored)
     project, journal = observed
     observer = _install(finder, project, journal.detach())
@@ -137,6 +139,7 @@ def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
             journal = multiprocessing.reduction.DupFd(observer.journal)
             state = {
                 "stored": (stored.texts, stored.paths),
+                "sites": search_path.sites,
                 "observed": (observer.places.project, journal),
                 "descriptor": multiprocessing.reduction.DupFd(variables.descriptor),
                 "applied": variables.applied,

@@ -29,8 +29,8 @@ Entry = Sequence[str]
 STARTUP_FILE_BYTES = 65_536
 
 _SENT = ("added", "site")
-#: The folders whose .pth files this process has run.
-_sites: set[str] = set()
+#: The folders whose .pth files this process has run, in that order.
+sites: list[str] = []
 
 
 def describe() -> list[tuple[str, str]]:
@@ -55,12 +55,17 @@ def apply(entries: Iterable[Entry]) -> None:
     """Sets ``sys.path``. Repeating this with further entries is harmless."""
     absolute = [(os.path.abspath(folder), kind) for folder, kind in entries]
     sys.path[:] = merged(sys.path, absolute, _own_kind)
-    for folder, kind in absolute:
-        if kind == "site" and folder not in _sites:
-            _sites.add(folder)
+    run_startup_code(folder for folder, kind in absolute if kind == "site")
+
+
+def run_startup_code(folders: Iterable[str]) -> None:
+    """Runs each folder's .pth files once. Keeps ``sys.path``, which has their folders."""
+    path = list(sys.path)
+    for folder in folders:
+        if folder not in sites:
+            sites.append(folder)
             site.addsitedir(folder)
-            # Code in a .pth file may have moved folders to the front.
-            sys.path[:] = merged(sys.path, absolute, _own_kind)
+    sys.path[:] = path
 
 
 def merged(
@@ -96,7 +101,8 @@ def _has_run_startup_code(folder: str, path: list[str]) -> bool:
     list is on the path, or that a module which they name was loaded from this folder.
     """
     code, listed = [], []
-    with contextlib.suppress(OSError):
+    # PyTorch's checkpoints have the suffix .pth too. Stop at the first, since there may be many.
+    with contextlib.suppress(OSError, UnicodeDecodeError):
         for name in os.listdir(folder):
             if name.endswith((".pth", ".start")):
                 for line in _lines(os.path.join(folder, name)):
@@ -111,8 +117,7 @@ def _has_run_startup_code(folder: str, path: list[str]) -> bool:
 
 
 def _lines(path: str) -> list[str]:
-    # PyTorch's checkpoints have the suffix .pth too, and may be huge.
-    with contextlib.suppress(OSError, ValueError), open(path, "rb") as file:
+    with contextlib.suppress(OSError), open(path, "rb") as file:
         lines = file.read(STARTUP_FILE_BYTES).decode("utf-8-sig").splitlines()
         return [one.rstrip() for one in lines if one.strip() and not one.startswith("#")]
     return []

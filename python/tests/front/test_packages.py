@@ -77,6 +77,18 @@ class AddedFolders(InNotebook):
         self.cell(f"site.addsitedir({folder!r})")
         self.assertEqual(self.results(redo=[0]), [(True, True)])
 
+    def test_a_spawned_pool_has_the_effects_of_pth_files(self) -> None:
+        folder = install("group", hook="")
+        pathlib.Path(folder, "hook.pth").write_text("import hook")
+        self.cell(
+            f"import multiprocessing, site, sys; site.addsitedir({folder!r})",
+            "def has_hook(): return 'hook' in sys.modules",
+            "def f(x):",
+            "    with multiprocessing.get_context('spawn').Pool(1) as pool:",
+            "        return pool.apply(has_hook)",
+        )
+        self.assertEqual(self.results(), [True])
+
     def test_a_detached_run_has_them(self) -> None:
         sys.path.append(install("group", solver="K = 5"))
         self.cell("import solver", "f = lambda x: solver.K")
@@ -105,7 +117,7 @@ class Versions(InNotebook):
             "late 0.2 where the kernel has loaded 0.1, so results may differ",
             warning,
         )
-        self.assertIn("restart the kernel", warning)
+        self.assertRegex(warning, "^acme: WARNING: .*restart the kernel")
 
     def test_it_is_named_if_the_function_cannot_be_loaded(self) -> None:
         sys.path.append(install("group", early="__version__ = '1.0'\ndef fit(): pass"))
