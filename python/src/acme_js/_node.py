@@ -19,6 +19,8 @@ VERSION_TIMEOUT_S = 60
 
 #: Prints Node's version and, on a second line, the path of its binary.
 _IDENTIFY = r"process.version + '\nbinary: ' + process.execPath"
+#: Variables that make Node load modules or certificates, or wait for a debugger, as it starts.
+_SLOW_START = ("NODE_OPTIONS", "NODE_EXTRA_CA_CERTS")
 _PACKAGE = Path(__file__).resolve().parent
 _HOW_TO_INSTALL = """To get Node without root, do one of these:
   - run `conda install -c conda-forge nodejs` (or the same with mamba or micromamba)
@@ -118,8 +120,7 @@ def _identify(node: str) -> str:
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            # The user's options may preload modules, or wait for a debugger.
-            env={name: value for name, value in os.environ.items() if name != "NODE_OPTIONS"},
+            env={name: one for name, one in os.environ.items() if name not in _SLOW_START},
             timeout=VERSION_TIMEOUT_S,
         )
     except (OSError, subprocess.TimeoutExpired) as error:
