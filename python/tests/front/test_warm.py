@@ -170,8 +170,9 @@ class Warm(InFolder):
         def messages_after_kill(**options):
             [pid] = results(worker, **options)
             os.kill(pid, signal.SIGKILL)
-            # The replacement starts after the death has been logged.
+            # The nanny logs the death before it starts a replacement; the scheduler may be late.
             until(lambda: set(with_command("worker-process")) - {pid})
+            until(lambda: any("is gone" in read(f"/proc/{x}/fd/2") for x in with_command("serve")))
             with contextlib.redirect_stderr(io.StringIO()) as output:
                 results(worker, **options)
             return output.getvalue()
