@@ -58,6 +58,30 @@ it("stats, lists and deletes the files of runs only through @acme/runtime/files"
   expectNone(offences, "These files ignore what shared file systems do differently:");
 });
 
+it("deletes the files of runs only after a check of ownership", () => {
+  const exceptions = {
+    "records/run-owner.ts": "implements the check",
+    "files/result-files.ts": "a worker removes an unusable file under the name of its own result",
+    "packs/pack-writer.ts": "a writer removes its own empty pack",
+    "control/cleanup.ts": "deletes a folder that it has renamed as its owner",
+    "control/end-run.ts": "private files, and the report that it has just written",
+    "status/records.ts": "the reserved space, which holds no data",
+    "status/run-index.ts": "not in a run folder",
+    "session/objects-folder.ts": "not in a run folder",
+  };
+  const deletion = /\b(?:cleanUp|removeFile)(?:Sync)?\(/;
+  // A synchronous deletion may follow the check within the same few statements.
+  const checked = /refuseUnlessHeld\(\);(?:(?!await)[^}]){0,300}?removeFileSync\(/g;
+  const offences = ["packages/runs/src", "packages/client/src/parallel-map"]
+    .flatMap((folder) => listPaths(folder).map((path) => readSource(path)))
+    .filter(
+      ({ path, isTest }) => !isTest && !Object.keys(exceptions).some((end) => path.endsWith(end)),
+    )
+    .filter(({ text }) => deletion.test(text.replaceAll(checked, "")))
+    .map(({ path }) => path);
+  expectNone(offences, "These files should delete through OwnerToken.delete:");
+});
+
 /** The files in which biome.json allows nothing impure. */
 const isPure = (() => {
   const { overrides } = JSON.parse(readFileSync(join(repositoryRoot, "biome.json"), "utf8"));

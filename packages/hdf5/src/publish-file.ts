@@ -54,6 +54,11 @@ export interface PublishOptions {
    * so files that must appear in order can be flushed in parallel. A rejection is rethrown unchanged.
    */
   readonly after?: Promise<unknown> | undefined;
+  /**
+   * Called immediately before the file gets its name, and prevents that by throwing. It is called again
+   * after any failure, and an error that it throws then is passed on unchanged.
+   */
+  readonly guard?: (() => void) | undefined;
 }
 
 /** Describes the file that is now at `path`. */
@@ -108,8 +113,10 @@ export async function publishBytes(
     publishParts(path, parts, options),
   ]);
   if (before.status === "rejected") throw before.reason;
-  if (own.status === "rejected") throw writeError(path, bytesOf(parts), own.reason);
-  return own.value;
+  if (own.status === "fulfilled") return own.value;
+  // Whatever the guard refuses also explains a failed write.
+  options.guard?.();
+  throw writeError(path, bytesOf(parts), own.reason);
 }
 
 /**
@@ -137,6 +144,7 @@ async function publishParts(
   try {
     const written = await writeAndClose(temporary.handle, parts, options);
     await options.after;
+    options.guard?.();
     const published = await claimName({ temporary: temporary.path, path, replace }, calls);
     if (syncsFolder) await syncFolder(dirname(path), calls);
     return { path, published, ...(published ? written : await describe(path)) };

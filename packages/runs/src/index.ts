@@ -146,20 +146,21 @@ export {
   type Ownership,
   OwnerToken,
   ownerOf,
+  refuseOwned,
   releaseDead,
 } from "./records/run-owner.js";
 export {
   codePath,
-  discardRunFolder,
   errorFilePath,
   fileNameOf,
   forEachFile,
   givenFolder,
+  guestIn,
+  isRunFolderName,
   mainRecords,
   makeRunFolder,
   type RunPaths,
   removeIfEmpty,
-  removeTemporaries,
   runPaths,
 } from "./records/run-paths.js";
 export { isLink, refuseLinks } from "./records/run-trust.js";
@@ -190,15 +191,11 @@ export { isResultsTable, type TableFormat, unescaped } from "./table/results-tab
 export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
 export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
-export {
-  type CleanupOptions,
-  type CleanupReport,
-  cleanup,
-  tidyRunFolders,
-} from "./upkeep/cleanup.js";
 export { dropCopied } from "./upkeep/drop-copied.js";
 export { dropObjects } from "./upkeep/drop-objects.js";
+export { releaseUnopened, removeRecords, removeTemporaries } from "./upkeep/left-overs.js";
 export {
+  asOwner,
   consolidateRun,
   damagedFiles,
   damagedText,

@@ -236,7 +236,13 @@ class ParallelMap:
             }
             wish.update(op="place", function=self._name, isTemporary=on_value is not None)
             place = connection.ask(wish, display)
-            pickled.write(place["objects"], on_value is None and options.get("fsync", True))
+            try:
+                pickled.write(place["objects"], on_value is None and options.get("fsync", True))
+            except BaseException:
+                # Node has claimed the run for these pickles, and keeps it until it is interrupted.
+                with contextlib.suppress(AcmeError):
+                    connection.ask({"op": "interrupt"}, display)
+                raise
             run = place["folder"] and Run(place["folder"], place["name"])
             options.update({"outputDir": run.folder} if run else {})
             kept = ("write_worker_results", "seed", *OF_CODE)

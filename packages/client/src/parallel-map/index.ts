@@ -4,9 +4,6 @@ export { getTaskContext, ScriptEditedError, type TaskContext } from "@acme/calls
 export type { TypedArray } from "@acme/hdf5";
 export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
 export {
-  type CleanupOptions,
-  type CleanupReport,
-  cleanup,
   type MapFields,
   NoResultError,
   NoRunError,
@@ -33,6 +30,7 @@ export {
   verify,
   type WhichRun,
 } from "@acme/runs";
+export { type CleanupOptions, type CleanupReport, cleanup } from "./control/cleanup.js";
 export { cancelRun, waitForRun } from "./control/end-run.js";
 export { consolidate, tidy, updateContainer } from "./control/upkeep.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";

@@ -65,6 +65,8 @@ export interface ContainerContent {
   readonly earlyFields?: EarlyFields | undefined;
   /** True if the user asked for links to the results instead of copies. */
   readonly isLinked?: boolean | undefined;
+  /** Throws if the old container must not be replaced any more, because the run has another owner. */
+  readonly guard?: (() => void) | undefined;
 }
 
 /** Members of a container, and the calls whose files could not be read. */

@@ -2,7 +2,6 @@
 // per-call files while the run is in progress. At the end it holds copies, unless the results should not be
 // stored twice.
 
-import { join } from "node:path";
 import {
   type Attributes,
   dataset,
@@ -19,7 +18,6 @@ import {
   virtualDataset,
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
-import { cleanUp, cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
 import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
 import { outputsApart, payloadFile, type WrittenResult } from "../files/result-files.js";
@@ -29,7 +27,7 @@ import type { CallInputs } from "../inputs/call-layout.js";
 import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
-import type { RunFile, StoredRun } from "../records/run-file.js";
+import type { RunFile } from "../records/run-file.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
@@ -73,7 +71,11 @@ type ContainerForm = "begun" | "linked" | "copied";
 
 async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
   const { tree, isWhole } = await containerTree(content, form);
-  await publishFile(content.paths.container, tree, { replace: true, checksums: false });
+  await publishFile(content.paths.container, tree, {
+    replace: true,
+    checksums: false,
+    guard: content.guard,
+  });
   return isWhole;
 }
 
@@ -386,25 +388,3 @@ function nameDimensions(
 
 /** The attribute that marks a container which holds the results of all calls. */
 export const wholeAttribute = "holds_all";
-
-/**
- * Deletes the per-call HDF5 files once the container holds their results. Files in other formats are kept.
- *
- * @param options - set `withRemoved` to also delete the results of calls that are no longer among the
- *   inputs
- * @returns the number of deleted files
- */
-export async function removeCopied(
-  { paths: { payload, name: title }, calls }: StoredRun,
-  { withRemoved }: { readonly withRemoved: boolean },
-): Promise<number> {
-  const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));
-  const copied = (await namesIn(payload)).filter((name) => {
-    const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
-    return isRemoved ? withRemoved : name.endsWith(".h5");
-  });
-  let deleted = 0;
-  for (const name of copied) deleted += Number(await cleanUp(join(payload, name)));
-  await cleanUpIfEmpty(payload);
-  return deleted;
-}

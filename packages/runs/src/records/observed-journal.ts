@@ -4,11 +4,12 @@
 import { open, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { cleanUp, makeSubfolder, namesIn, readTextNow } from "@acme/runtime/files";
+import { makeSubfolder, namesIn, readTextNow } from "@acme/runtime/files";
 import { Observations } from "../core/observations.js";
 import type { ObservedLine } from "../core/observed-lines.js";
 import { rerunLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
+import type { Ownership } from "./run-owner.js";
 import type { RunPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
@@ -68,12 +69,12 @@ function moved(line: ObservedLine, moveFrom: (cwd: string) => Move | undefined):
 }
 
 /**
- * Merges the workers' files, so that they do not accumulate over sessions. Only the run's owner may call
- * this.
+ * Merges the workers' files, so that they do not accumulate over sessions.
  *
  * @param own - lines to add
  */
 export async function mergeObservations(
+  owner: Ownership,
   { observed }: RunPaths,
   own: readonly ObservedLine[],
 ): Promise<void> {
@@ -96,5 +97,5 @@ export async function mergeObservations(
   } finally {
     await all.close();
   }
-  for (const path of taken) await cleanUp(path);
+  for (const path of taken) await owner.delete(path);
 }

@@ -22,11 +22,15 @@ export interface Token {
 
 export const tokenPath = (folder: string, number: number) => join(folder, `owner-${number}.json`);
 
+const tokenName = /^owner-(\d+)\.json$/;
+
+export const isTokenName = (name: string): boolean => tokenName.test(name);
+
 /** @throws ENOENT if the folder is gone, which an empty list would hide */
 export async function numbersIn(folder: string): Promise<number[]> {
   const names = await readdir(folder);
   const numbers = names.flatMap((name) => {
-    const digits = /^owner-(\d+)\.json$/.exec(name)?.[1];
+    const digits = tokenName.exec(name)?.[1];
     return digits === undefined ? [] : [Number(digits)];
   });
   return numbers.sort((a, b) => a - b);

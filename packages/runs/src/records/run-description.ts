@@ -1,7 +1,7 @@
 // Reads and writes the description of a run, which is stored before its first call: `run.json` and the call
 // numbers.
 
-import { publishBytes } from "@acme/hdf5";
+import { type PublishOptions, publishBytes } from "@acme/hdf5";
 import { readTextNow, systemCodeOf } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
@@ -119,11 +119,10 @@ export async function recordedName(
 export async function writeRunFile(
   path: string,
   run: RunFile,
-  replace: boolean,
-  after?: Promise<unknown>,
+  how: Pick<PublishOptions, "replace" | "after" | "guard">,
 ): Promise<boolean> {
   const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
-  return (await publishBytes(path, [content], { replace, after })).published;
+  return (await publishBytes(path, [content], how)).published;
 }
 
 /** Whether the results are stored in the container instead of per-call files. */

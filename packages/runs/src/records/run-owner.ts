@@ -7,6 +7,7 @@
 //   has sent no heartbeat for `silentMs`. A live local process outside a batch job is never displaced.
 // - A token is created with a hard link, which succeeds for only one of several competing processes.
 // - The winner deletes the older tokens. A displaced owner notices this in `check` or `refresh`.
+// - Files of a run are deleted through `delete`, which checks the token before each one.
 // - Numbers restart at 1 in a recreated folder, so an owner recognizes its token by a random id.
 //
 // Example: A holds `owner-1.json`, and its job is suspended. Two minutes later, B and C both find its
@@ -17,13 +18,18 @@ import { randomUUID } from "node:crypto";
 import { readFileSync, readlinkSync } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
 import {
+  cleanUpIfEmpty,
+  cleanUpSync,
+  entryAt,
   existsNow,
   isGone,
   isOutOfSpace,
+  namesIn,
   readFileClock,
   removeFile,
   statNow,
@@ -42,10 +48,7 @@ export interface ClaimingJob {
 }
 
 /** The part of the token that code working on a run needs. */
-export type Ownership = Pick<
-  OwnerToken,
-  "check" | "hasDisplaced" | "refresh" | "abandon" | "release"
->;
+export type Ownership = Pick<OwnerToken, keyof OwnerToken>;
 
 /** This process's ownership of a run. */
 export class OwnerToken {
@@ -136,6 +139,41 @@ export class OwnerToken {
     }
   }
 
+  /** @throws RunFolderLostError unless this process still owns the run */
+  readonly refuseUnlessHeld = (): void => {
+    const state = this.check();
+    if (state === "held") return;
+    const why =
+      state === "taken" ? "another process has taken the run over" : "it was deleted or moved";
+    throw new RunFolderLostError(this.#folder, why);
+  };
+
+  /**
+   * Deletes a file or folder of the run as far as possible. Ownership is checked before every file, since
+   * this process may be suspended and displaced at any time, and the next owner reuses the names.
+   *
+   * @returns whether it is gone
+   * @throws RunFolderLostError
+   */
+  async delete(path: string): Promise<boolean> {
+    if (orElse(() => entryAt(path)?.isDirectory(), false)) {
+      for (const name of await namesIn(path).catch(() => [])) await this.delete(join(path, name));
+      this.refuseUnlessHeld();
+      await cleanUpIfEmpty(path);
+      return !existsNow(path);
+    }
+    // Yield, so that the heartbeat continues while many files are deleted.
+    await nextTurn();
+    this.refuseUnlessHeld();
+    return cleanUpSync(path);
+  }
+
+  /** Ends the ownership without leaving a token, so that the records folder can be removed. */
+  async deleteToken(): Promise<void> {
+    await this.abandon();
+    await this.delete(tokenPath(this.#folder, this.#number));
+  }
+
   #isOwn(text: string): boolean {
     return text.includes(`"id":"${this.#token.id}"`);
   }
@@ -202,14 +240,19 @@ interface Look {
 export const isOwned = async (folder: string, look?: Look): Promise<boolean> =>
   (await ownerOf(folder, look)) !== undefined;
 
+/** @throws RunInUseError if the run with this records folder has a live owner */
+export async function refuseOwned(folder: string, look?: Look): Promise<void> {
+  const newest = (await numbersIn(folder)).at(-1);
+  if (newest !== undefined) await refuseLiving(folder, newest, look);
+}
+
 /** Returns the live owner of the run with this records folder, if any. */
 export async function ownerOf(
   folder: string,
   look?: Look,
 ): Promise<Pick<RunInUseError, "host" | "pid"> | undefined> {
   try {
-    const newest = (await numbersIn(folder)).at(-1);
-    if (newest !== undefined) await refuseLiving(folder, newest, look);
+    await refuseOwned(folder, look);
     return undefined;
   } catch (error) {
     if (error instanceof RunInUseError) return { host: error.host, pid: error.pid };

@@ -6,8 +6,7 @@ import { access, constants, mkdir } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { formatStamp, homeFolder } from "@acme/config";
 import { makeFolder } from "@acme/credentials/process-space";
-import { isTemporaryName } from "@acme/hdf5";
-import { cleanUp, cleanUpIfEmpty, namesIn, systemCodeOf } from "@acme/runtime/files";
+import { cleanUpIfEmpty, systemCodeOf } from "@acme/runtime/files";
 import { OutputFolderError } from "../errors.js";
 import type { FileOutputKind } from "../files/result-values.js";
 import { recordLimits, storageLimits } from "../limits.js";
@@ -175,22 +174,6 @@ export function markedFileNameOf(fn: { readonly name: string }): string {
 }
 
 /**
- * Removes the temporary files that a crash has left. No other process may be writing them.
- *
- * @param of - if given, only the temporary files for these paths are removed, since the folder may be
- *   shared
- */
-export async function removeTemporaries(folder: string, of?: readonly string[]): Promise<void> {
-  const ours = of?.map((path) => `.${basename(path)}.`);
-  for (const name of await namesIn(folder)) {
-    if (!isTemporaryName(name)) continue;
-    if (ours === undefined || ours.some((start) => name.startsWith(start))) {
-      await cleanUp(join(folder, name));
-    }
-  }
-}
-
-/**
  * Creates the run folder if it does not exist. The payload folder is created later, with the records.
  *
  * @param outputDir - relative to this process's working directory; defaults to `./ACME_<stamp>`
@@ -198,17 +181,6 @@ export async function removeTemporaries(folder: string, of?: readonly string[]):
  */
 export const makeRunFolder = (outputDir: string | undefined): Promise<string> =>
   outputDir === undefined ? makeStamped() : makeGiven(outputDir);
-
-/** Removes the payload folder and an automatically named run folder, if they are empty. */
-export async function discardRunFolder(
-  { folder, payload, container }: RunPaths,
-  { withContainer }: { readonly withContainer: boolean },
-): Promise<void> {
-  if (withContainer) await cleanUp(container);
-  // Keep the folder if another process has put files there in the meantime.
-  if (payload !== folder) await cleanUpIfEmpty(payload);
-  await removeIfEmpty(folder);
-}
 
 /** Removes an automatically named run folder if it is empty. */
 export async function removeIfEmpty(folder: string): Promise<void> {

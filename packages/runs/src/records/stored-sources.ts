@@ -5,8 +5,9 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { cleanUp, makeSubfolder, namesIn } from "@acme/runtime/files";
+import { makeSubfolder, namesIn } from "@acme/runtime/files";
 import { NoRunError } from "../errors.js";
+import type { Ownership } from "./run-owner.js";
 import { forEachFile, type RunPaths } from "./run-paths.js";
 
 /** The content of a module, read once, so that its hash and what is stored cannot differ. */
@@ -37,10 +38,14 @@ export async function storeSources(paths: RunPaths, sources: readonly Source[]):
 }
 
 /** Removes all stored modules except the given ones. */
-export async function keepSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
+export async function keepSources(
+  owner: Ownership,
+  paths: RunPaths,
+  sources: readonly Source[],
+): Promise<void> {
   const kept = new Set(sources.map(({ sha256 }) => sha256));
   for (const name of await namesIn(paths.sources)) {
-    if (!kept.has(name)) await cleanUp(join(paths.sources, name));
+    if (!kept.has(name)) await owner.delete(join(paths.sources, name));
   }
 }
 

@@ -3,13 +3,13 @@
 // new one.
 
 import { isDeepStrictEqual } from "node:util";
-import { cleanUp } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
 import type { FileRecord } from "../records/file-record.js";
 import { writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
+import type { Ownership } from "../records/run-owner.js";
 import { codePath } from "../records/run-paths.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
 import { keepSources, type Source, storeSources } from "../records/stored-sources.js";
@@ -26,13 +26,14 @@ export interface PlanRecords {
 }
 
 /** @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system */
-export async function acceptPlan(records: PlanRecords): Promise<void> {
+export async function acceptPlan(owner: Ownership, records: PlanRecords): Promise<void> {
   const { before, next, code, inputs, sources, files } = records;
   const { run, paths, calls } = next;
   const isNew = before.run.code.length === 0;
   const isRevised = run.revision !== before.run.revision;
   // `run.json` is written concurrently but published last, and its folder sync covers the other files too.
-  const how = { replace: true, syncsFolder: false };
+  const guard = owner.refuseUnlessHeld;
+  const how = { replace: true, syncsFolder: false, guard };
   const writing = [
     writeFrames(codePath(paths, code.hash), code.frames, how),
     storeSources(paths, sources),
@@ -47,11 +48,11 @@ export async function acceptPlan(records: PlanRecords): Promise<void> {
   const written = Promise.all(writing);
   const isSame = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
   if (isSame) await written;
-  else if (!(await writeRunFile(paths.run, run, !isNew, written))) {
+  else if (!(await writeRunFile(paths.run, run, { replace: !isNew, after: written, guard }))) {
     throw new OutputExistsError(paths.run);
   }
   for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
-    await cleanUp(old);
+    await owner.delete(old);
   }
-  await keepSources(paths, sources);
+  await keepSources(owner, paths, sources);
 }

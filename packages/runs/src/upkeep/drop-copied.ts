@@ -3,12 +3,12 @@
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { cleanUp } from "@acme/runtime/files";
-import { removeCopied } from "../container/container.js";
+import { cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
 import { resultLimits } from "../limits.js";
 import { dataOf, notesOf } from "../packs/pack-reader.js";
 import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
 import type { StoredRun } from "../records/run-file.js";
+import type { Ownership } from "../records/run-owner.js";
 import { type CallState, RunState } from "../state/run-state.js";
 import { packedLogsOf } from "../table/call-logs.js";
 
@@ -16,12 +16,14 @@ import { packedLogsOf } from "../table/call-logs.js";
  * @param options - set `withRemoved` to also delete the results of calls that are no longer among the
  *   inputs
  * @returns the number of deleted files
+ * @throws RunFolderLostError
  */
 export async function dropCopied(
+  owner: Ownership,
   storedRun: StoredRun,
   { withRemoved }: { readonly withRemoved: boolean },
 ): Promise<number> {
-  if (storedRun.rules.kind !== "packed") return removeCopied(storedRun, { withRemoved });
+  if (storedRun.rules.kind !== "packed") return removeCopied(owner, storedRun, withRemoved);
   const state = await RunState.load(storedRun);
   // Verify checksums, so that the intact copy is kept if a record exists twice.
   const checks = { checksSinceMs: -1 };
@@ -29,11 +31,29 @@ export async function dropCopied(
   const calls = [...(await state.calls(checks)), ...removed];
   const { place, packs, logs } = await packedLogsOf(storedRun);
   const results = { ...place, folder: storedRun.paths.payload };
-  await replacePacks(results, state.payload.packs, calls, (call) => neededRecord(state, call));
-  await replacePacks(place, packs, calls, ({ id, newest }) =>
-    logs.merged(id, newest?.revision ?? 0),
-  );
+  await writePack(results, calls, (call) => neededRecord(state, call));
+  for (const pack of state.payload.packs) await owner.delete(join(results.folder, pack));
+  await writePack(place, calls, ({ id, newest }) => logs.merged(id, newest?.revision ?? 0));
+  for (const pack of packs) await owner.delete(join(place.folder, pack));
   return state.payload.packs.length + packs.length;
+}
+
+/** Deletes the per-call HDF5 files. Files in other formats are kept. */
+async function removeCopied(
+  owner: Ownership,
+  { paths: { payload, name: title }, calls }: StoredRun,
+  withRemoved: boolean,
+): Promise<number> {
+  const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));
+  const copied = (await namesIn(payload)).filter((name) => {
+    const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
+    return isRemoved ? withRemoved : name.endsWith(".h5");
+  });
+  let deleted = 0;
+  for (const name of copied) deleted += Number(await owner.delete(join(payload, name)));
+  owner.refuseUnlessHeld();
+  await cleanUpIfEmpty(payload);
+  return deleted;
 }
 
 /** The record of a result that the container does not have in full. */
@@ -47,10 +67,9 @@ function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord
   return record && { ...record, notes: notesOf(folder, record), data: dataOf(folder, record) };
 }
 
-/** Writes a new pack, and deletes the old ones only once it is on disk. Until then, records exist twice. */
-async function replacePacks(
+/** Writes the pack that replaces the old ones. Until those are deleted, records exist twice. */
+async function writePack(
   place: PackFolder,
-  packs: readonly string[],
   calls: readonly CallState[],
   recordOf: (call: CallState) => NewRecord | undefined,
 ): Promise<void> {
@@ -61,5 +80,4 @@ async function replacePacks(
     if (records.length > 0) await writer.publish(records, { syncs: true });
     await nextTurn();
   }
-  for (const pack of packs) await cleanUp(join(place.folder, pack));
 }

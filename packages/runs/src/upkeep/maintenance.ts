@@ -21,7 +21,8 @@ import { lacksFields } from "../records/migration.js";
 import { revisionAttributes, wantsLinks } from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
-import { isOwned, type Ownership, OwnerToken } from "../records/run-owner.js";
+import { isOwned, type Ownership } from "../records/run-owner.js";
+import type { RunPaths } from "../records/run-paths.js";
 import { refuseLinks } from "../records/run-trust.js";
 import { givenArguments } from "../records/stored-inputs.js";
 import { UsageColumns } from "../records/usage-columns.js";
@@ -30,17 +31,21 @@ import { type CallState, RunState } from "../state/run-state.js";
 import { dropCopied } from "./drop-copied.js";
 import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
 
+/** Claims a run unless it is in use. The caller knows about detached runs, which may have no owner. */
+type Claim = (paths: RunPaths) => Promise<Ownership>;
+
 /**
- * Runs `work` while this process owns the run.
+ * Runs `work` while this process owns the run, with the run as it is stored by then.
  *
- * @throws RunInUseError, RunFolderLinkError
+ * @throws RunFolderLinkError, RunFolderLostError; what `claim` throws
  */
-async function asOwner<T>(
+export async function asOwner<T>(
   storedRun: StoredRun,
+  claim: Claim,
   work: (state: RunState, owner: Ownership) => Promise<T>,
 ): Promise<T> {
   refuseLinks(storedRun.paths);
-  const owner = await OwnerToken.claim(storedRun.paths.records);
+  const owner = await claim(storedRun.paths);
   try {
     return await work(await RunState.load(await reopenRun(storedRun)), owner);
   } finally {
@@ -55,12 +60,12 @@ async function asOwner<T>(
 export async function securedContent(
   state: RunState,
   calls: readonly CallState[],
-  owner?: Ownership,
+  owner: Ownership,
 ): Promise<ContainerContent> {
   const { storedRun, count } = state;
   const { run, rules, paths } = storedRun;
   const journal = await Journal.open(paths.journal, owner);
-  const how = { restores: true, removes: "nothing" } as const;
+  const how = { owner, restores: true, removes: "nothing" } as const;
   const secured = await secureResults(state, calls, journal, how).finally(() => journal.close());
   const usages = new UsageColumns();
   for (const { id, result } of calls) if (result) usages.set(id, result.entry);
@@ -77,6 +82,7 @@ export async function securedContent(
     results: calls.map(({ id, result }) => result && secured.get(id)?.written),
     usages,
     isLinked: await wantsLinks(paths),
+    guard: owner.refuseUnlessHeld,
   };
 }
 
@@ -86,16 +92,12 @@ const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]
 /**
  * Rewrites a run's container if it is out of date, as after a killed session.
  *
- * @param isLive - whether workers may be running although the run has no owner
  * @returns whether the container was rewritten
  */
-export async function refreshContainer(
-  storedRun: StoredRun,
-  isLive: () => Promise<boolean> = async () => false,
-): Promise<boolean> {
-  if (!isOwn(storedRun) || !(await isBehind(storedRun)) || (await isLive())) return false;
+export async function refreshContainer(storedRun: StoredRun, claim: Claim): Promise<boolean> {
+  if (!isOwn(storedRun) || !(await isBehind(storedRun))) return false;
   try {
-    return await asOwner(storedRun, async (state, owner) => {
+    return await asOwner(storedRun, claim, async (state, owner) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
       const results = calls.flatMap(({ result }) => result?.written ?? []);
       if (isCopied(state.storedRun.run, results, await wantsLinks(storedRun.paths))) {
@@ -154,15 +156,15 @@ function isReadOnly(error: unknown): boolean {
 }
 
 /** @throws RunInUseError; ArgumentError without a container, or if results are damaged; Hdf5Error */
-export async function consolidateRun(storedRun: StoredRun): Promise<void> {
+export async function consolidateRun(storedRun: StoredRun, claim: Claim): Promise<void> {
   const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized") {
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
   if (isInContainer(run) && !(await needsFields(storedRun))) return;
-  await asOwner(storedRun, async (state, owner) => {
+  await asOwner(storedRun, claim, async (state, owner) => {
     if ((await state.held())?.isWhole) await addFields(state, owner);
-    else if (!isInContainer(run))
+    else if (!isInContainer(state.storedRun.run))
       await holdResults(await securedContent(state, await checked(state), owner));
   });
 }
@@ -206,19 +208,22 @@ async function addFields(state: RunState, owner: Ownership): Promise<void> {
   await holdResults(await securedContent(state, calls, owner));
 }
 
-/** @returns how many files were deleted @throws RunInUseError; ArgumentError if results are missing; Hdf5Error */
-export async function tidyRun(storedRun: StoredRun): Promise<number> {
-  if (storedRun.rules.kind === "serialized") {
-    const { folder } = storedRun.paths;
-    throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
+/**
+ * @returns how many files were deleted
+ * @throws ArgumentError if results are missing; RunFolderLostError, Hdf5Error
+ */
+export async function tidyRun(state: RunState, owner: Ownership): Promise<number> {
+  const { run, rules, paths } = state.storedRun;
+  if (rules.kind === "serialized") {
+    throw new ArgumentError(
+      `${paths.folder} has no container that could hold its serialized results`,
+    );
   }
-  return asOwner(storedRun, async (state, owner) => {
-    const { run, paths } = state.storedRun;
-    await ((await state.held())?.isWhole ? addFields(state, owner) : putInside(state, owner));
-    if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
-    await removeStaging(state);
-    return dropCopied(state.storedRun, { withRemoved: true });
-  });
+  await ((await state.held())?.isWhole ? addFields(state, owner) : putInside(state, owner));
+  const how = { replace: true, guard: owner.refuseUnlessHeld };
+  if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, how);
+  await removeStaging(owner, state);
+  return dropCopied(owner, state.storedRun, { withRemoved: true });
 }
 
 async function putInside(state: RunState, owner: Ownership): Promise<void> {

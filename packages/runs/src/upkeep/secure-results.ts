@@ -3,14 +3,16 @@
 
 import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
-import { cleanUp, makeSubfolder, removeFile } from "@acme/runtime/files";
+import { makeSubfolder, removeFileSync } from "@acme/runtime/files";
 import { fieldsIn } from "../container/container.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
+import type { Ownership } from "../records/run-owner.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { promote } from "./staged-results.js";
 import { unpackContainer } from "./unpack-container.js";
 
 interface Securing {
+  readonly owner: Ownership;
   /** Whether to write back the results that only the container holds, because it is about to be replaced. */
   readonly restores: boolean;
   /**
@@ -28,11 +30,12 @@ export async function secureResults(
   state: RunState,
   calls: readonly CallState[],
   journal: Journal,
-  { restores, removes }: Securing,
+  { owner, restores, removes }: Securing,
 ): Promise<Map<number, StoredResult>> {
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
   const inside = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
+  owner.refuseUnlessHeld();
   if (inside.length > 0) makeSubfolder(paths.payload);
   const restored = inside.length === 0 ? undefined : await unpackContainer(state, inside);
   let isChanged = false;
@@ -51,8 +54,8 @@ export async function secureResults(
     isChanged = true;
   }
   if (isChanged) await Promise.all([journal.sync(), syncFolder(paths.payload)]);
-  if (removes !== "nothing") await removeBroken(calls, results);
-  if (removes === "left-over") await removeLeftOver(state, results);
+  if (removes !== "nothing") removeBroken(owner, calls, results);
+  if (removes === "left-over") await removeLeftOver(owner, state, results);
   return results;
 }
 
@@ -74,27 +77,33 @@ function entryOf(
 }
 
 /** Removes damaged files, which a worker would mistake for an earlier attempt's result or fail to replace. */
-async function removeBroken(
+function removeBroken(
+  owner: Ownership,
   calls: readonly CallState[],
   results: ReadonlyMap<number, StoredResult>,
-): Promise<void> {
+): void {
   for (const { id, broken } of calls) {
     if (broken !== undefined && !broken.packed && results.get(id)?.place !== "payload") {
-      await removeFile(broken.path);
+      owner.refuseUnlessHeld();
+      removeFileSync(broken.path);
     }
   }
 }
 
-async function removeLeftOver(state: RunState, results: ReadonlyMap<number, unknown>) {
+async function removeLeftOver(
+  owner: Ownership,
+  state: RunState,
+  results: ReadonlyMap<number, unknown>,
+) {
   const { payload } = state;
   const files = [...payload.temporaries, ...payload.partsWithout((id) => results.has(id))];
-  for (const file of files) await cleanUp(join(payload.folder, file));
-  await removeStaging(state);
+  for (const file of files) await owner.delete(join(payload.folder, file));
+  await removeStaging(owner, state);
 }
 
 /** Removes the staging folders and their remaining contents. */
-export async function removeStaging({ staging }: RunState): Promise<void> {
-  for (const [, { folder }] of staging) await cleanUp(folder);
+export async function removeStaging(owner: Ownership, { staging }: RunState): Promise<void> {
+  for (const [, { folder }] of staging) await owner.delete(folder);
 }
 
 /**

@@ -18,6 +18,7 @@ import {
   isOwned,
   mainRecords,
   NoRunError,
+  OwnerToken,
   type RunTarget,
   refreshContainer,
   refuseLinks,
@@ -127,7 +128,7 @@ async function conclude(
   if (found !== undefined) {
     await releaseDead(found.records, read(found, "-state") ?? {});
     await findRun(found.folder, found)
-      .then(refreshContainer)
+      .then((stored) => refreshContainer(stored, ({ records }) => OwnerToken.claim(records)))
       .catch(() => {});
     // Write the report first, since the follow-up command may mail it.
     try {

@@ -1,9 +1,10 @@
-// Deals with earlier detached runs when a map opens its folder. Checks that the run in that folder has
+// Claims a run for a map, and deals with earlier detached runs. Checks that the run in that folder has
 // ended, and removes the stored environments of runs that died without cleaning up.
 
+import { mkdir } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { isOwned, type RunPaths, releaseDead } from "@acme/runs";
+import { isOwned, type Ownership, type RunPaths, releaseDead, releaseUnopened } from "@acme/runs";
 import { existsNow, namesIn } from "@acme/runtime/files";
 import { OtherUsersRunError, RunDetachedError } from "../errors/map-errors.js";
 import {
@@ -16,34 +17,45 @@ import {
 } from "../status/records.js";
 import { hasEnded, statusOf } from "../status/status.js";
 import { privateFolders, submissionIn } from "../status/submission.js";
+import { claimIdle } from "./claim-idle.js";
 import { endOf, endRun, removePrivateFiles } from "./end-run.js";
 
 /**
- * Checks that no detached run is using the folder, and cleans up after runs that have ended. Checking for
- * an owner is not enough, since a detached run has none between two coordinators.
+ * Makes this process the owner of a new or idle run, and cleans up after detached runs that have ended.
  *
- * @throws RunDetachedError, OtherUsersRunError
+ * @throws RunInUseError, RunDetachedError, OtherUsersRunError
  */
-export async function takeOverDetached(paths: RunPaths): Promise<void> {
-  const run = submissionIn(paths);
-  if (run !== undefined) {
-    const status = await statusOf(run);
-    if (!hasEnded(status) && run.otherOwner !== undefined) {
-      const advice = "it is detached and has not ended; ask them to cancel it, or resume a copy";
-      throw new OtherUsersRunError(run.folder, run.otherOwner, advice);
-    }
-    if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
-    // Cancel the jobs of a dead run, since its workers may still be running calls with the old code.
-    if (read(run, "-end") === undefined) await endRun(run, endOf(status));
-    else if (run.otherOwner === undefined) await removePrivateFiles(run);
-    await releaseDead(run.records, read(run, "-state") ?? {});
-  }
+export async function takeOverRun(paths: RunPaths): Promise<Ownership> {
+  await mkdir(paths.records, { recursive: true });
+  const owner = await claimIdle(paths, endDetached);
   const id = read(paths, "")?.id;
-  if (existsNow(pathOf(paths, ""))) await forgetDetached(paths);
+  try {
+    if (existsNow(pathOf(paths, ""))) await forgetDetached(owner, paths);
+  } catch (error) {
+    await releaseUnopened(owner, paths);
+    throw error;
+  }
   for (const name of await namesIn(privateFolders()).catch(() => [])) {
     // A problem with another run must not stop this run.
     await endIfAbandoned(join(privateFolders(), name), id).catch(() => {});
   }
+  return owner;
+}
+
+/** Finishes the folder's detached run if it has died. @throws RunDetachedError, OtherUsersRunError if it is alive */
+async function endDetached(paths: RunPaths): Promise<void> {
+  const run = submissionIn(paths);
+  if (run === undefined) return;
+  const status = await statusOf(run);
+  if (!hasEnded(status) && run.otherOwner !== undefined) {
+    const advice = "it is detached and has not ended; ask them to cancel it, or resume a copy";
+    throw new OtherUsersRunError(run.folder, run.otherOwner, advice);
+  }
+  if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
+  // Cancel the jobs of a dead run, since its workers may still be running calls with the old code.
+  if (read(run, "-end") === undefined) await endRun(run, endOf(status));
+  else if (run.otherOwner === undefined) await removePrivateFiles(run);
+  await releaseDead(run.records, read(run, "-state") ?? {});
 }
 
 /**

@@ -1,42 +1,19 @@
 // The public functions that update, consolidate and tidy a run's container (the HDF5 file with all
-// results). They first check for a detached run in progress, since such a run does not lock its folder
-// while it moves from one job to the next.
+// results).
 import {
+  asOwner,
   consolidateRun,
   dropObjects,
   findRun,
   folderOf,
-  isOwned,
   type RunTarget,
   refreshContainer,
-  type StoredRun,
   tidyRun,
   type WhichRun,
 } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { storedObjectFiles } from "../rerun/stored-code.js";
-import { hasEnded, statusOf } from "../status/status.js";
-import { submissionIn } from "../status/submission.js";
-
-/** Returns the state of a detached run that is in progress, or undefined for any other run. */
-async function liveState({ paths }: StoredRun): Promise<string | undefined> {
-  const submission = submissionIn(paths);
-  const status = submission && (await statusOf(submission));
-  return status && !hasEnded(status) ? status.state : undefined;
-}
-
-/**
- * Finds a run, and rejects it if it is detached and waiting for a coordinator.
- *
- * @throws NoRunError, RunDetachedError
- */
-async function idleRun(target: RunTarget, which: WhichRun): Promise<StoredRun> {
-  const storedRun = await findRun(folderOf(target), which);
-  const state = await liveState(storedRun);
-  // If a coordinator owns the folder, the caller fails later with an error that names that process.
-  if (state === undefined || (await isOwned(storedRun.paths.records))) return storedRun;
-  throw new RunDetachedError(storedRun.paths.folder, state);
-}
+import { claimIdle } from "./claim-idle.js";
 
 /**
  * Brings the container up to date after a run was killed by `kill -9` or a power loss, which leaves its `completed`
@@ -52,7 +29,10 @@ async function idleRun(target: RunTarget, which: WhichRun): Promise<StoredRun> {
  */
 export async function updateContainer(target: RunTarget, which: WhichRun = {}): Promise<boolean> {
   const storedRun = await findRun(folderOf(target), which);
-  return refreshContainer(storedRun, async () => (await liveState(storedRun)) !== undefined);
+  return refreshContainer(storedRun, claimIdle).catch((error: unknown) => {
+    if (error instanceof RunDetachedError) return false;
+    throw error;
+  });
 }
 
 /**
@@ -70,8 +50,8 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
  * ```
  */
 export async function consolidate(target: RunTarget, which: WhichRun = {}): Promise<string> {
-  const storedRun = await idleRun(target, which);
-  await consolidateRun(storedRun);
+  const storedRun = await findRun(folderOf(target), which);
+  await consolidateRun(storedRun, claimIdle);
   return storedRun.paths.container;
 }
 
@@ -93,10 +73,12 @@ export async function tidy(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<{ readonly container: string; readonly removed: number }> {
-  const storedRun = await idleRun(target, which);
-  const removed = await tidyRun(storedRun);
-  // Remove unused object files, which a rejected map may have left behind.
-  const needed = await storedObjectFiles(storedRun);
-  const objects = needed === undefined ? 0 : await dropObjects(storedRun.paths, needed);
-  return { container: storedRun.paths.container, removed: removed + objects };
+  return asOwner(await findRun(folderOf(target), which), claimIdle, async (state, owner) => {
+    const { paths } = state.storedRun;
+    const removed = await tidyRun(state, owner);
+    // Remove unused object files, which a rejected map may have left behind.
+    const needed = await storedObjectFiles(state.storedRun);
+    const objects = needed === undefined ? 0 : await dropObjects(owner, paths, needed);
+    return { container: paths.container, removed: removed + objects };
+  });
 }

@@ -263,6 +263,9 @@ class RunCoordinator {
       owner: {
         hasDisplaced: owner.hasDisplaced,
         check: () => owner.check(),
+        refuseUnlessHeld: owner.refuseUnlessHeld,
+        delete: (path) => owner.delete(path),
+        deleteToken: () => owner.deleteToken(),
         refresh: () => owner.refresh(),
         release: keep,
         abandon: keep,

@@ -4,8 +4,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { NoRunError, type StoredRun } from "@acme/runs";
-import { existsNow, removeFile } from "@acme/runtime/files";
+import { NoRunError, type Ownership, type StoredRun } from "@acme/runs";
+import { existsNow, removeFileSync } from "@acme/runtime/files";
 import type { Reader } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
@@ -22,8 +22,13 @@ interface StoredRequests {
 const pathOf = ({ paths }: StoredRun): string => join(paths.records, "requests.json");
 
 /** Replaces the requests of the previous session, or removes them if `requests` is undefined. */
-export async function storeRequests(storedRun: StoredRun, requests?: CallRequests): Promise<void> {
-  if (requests === undefined) return removeFile(pathOf(storedRun));
+export async function storeRequests(
+  owner: Ownership,
+  storedRun: StoredRun,
+  requests?: CallRequests,
+): Promise<void> {
+  owner.refuseUnlessHeld();
+  if (requests === undefined) return removeFileSync(pathOf(storedRun));
   const stored: StoredRequests = { inputs: storedRun.run.inputs.sha256, requests };
   await publishBytes(pathOf(storedRun), [Buffer.from(JSON.stringify(stored))], { replace: true });
 }

@@ -42,21 +42,26 @@ export async function acceptRun(
   next: StoredRun,
   files: SessionFiles,
 ): Promise<AcceptedPlan> {
-  const { state, calls, planned, isInside } = run;
-  const journal = await Journal.open(next.paths.journal, run.owner);
+  const { state, calls, planned, isInside, owner } = run;
+  const journal = await Journal.open(next.paths.journal, owner);
   try {
     // A detached run's coordinator removes only broken files. Other files may belong to workers that kept
     // running after the previous coordinator exited.
     const removes = planned === undefined ? "broken" : "left-over";
-    const results = await secureResults(state, calls, journal, { restores: !isInside, removes });
+    const results = await secureResults(state, calls, journal, {
+      owner,
+      restores: !isInside,
+      removes,
+    });
     const keptContainer = await keepContainer(run);
     if (planned !== undefined) {
       const { code, inputs } = planned;
-      await mergeObservations(next.paths, files.ownLines);
+      await mergeObservations(owner, next.paths, files.ownLines);
       const records = { code, inputs, sources: files.sources, files: files.record };
-      await acceptPlan({ before: state.storedRun, next, ...records });
-      await storeRequests(next, planned.requests);
-      if (planned.objectFiles !== undefined) await dropObjects(next.paths, planned.objectFiles);
+      await acceptPlan(owner, { before: state.storedRun, next, ...records });
+      await storeRequests(owner, next, planned.requests);
+      if (planned.objectFiles !== undefined)
+        await dropObjects(owner, next.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.
       void indexRun(next);
     }
@@ -73,11 +78,13 @@ async function keepContainer({
   state,
   calls,
   isInside,
+  owner,
 }: OwnedRun): Promise<KeptContainer | undefined> {
   const ids = isInside ? [] : await onlyInContainer(state, calls);
   if (ids.length === 0) return undefined;
   const { container } = state.storedRun.paths;
   const path = container.replace(/\.h5$/, `.before-${state.journal.sessions + 1}.h5`);
+  owner.refuseUnlessHeld();
   await rename(container, path);
   return { path, ids };
 }

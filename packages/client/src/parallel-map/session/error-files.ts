@@ -3,7 +3,7 @@
 import { publishBytes } from "@acme/hdf5";
 import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
-import { makeSubfolder, removeFile } from "@acme/runtime/files";
+import { makeSubfolder } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
 import { pythonTypeOf } from "../report/failure-text.js";
 import { readJson } from "../status/records.js";
@@ -18,7 +18,7 @@ export class ErrorFiles {
   readonly #owner: Ownership;
   /** Calls that have a file. */
   readonly #there = new Set<number>();
-  #work: Promise<void> = Promise.resolve();
+  #work: Promise<unknown> = Promise.resolve();
 
   constructor({ paths, rules }: StoredRun, names: readonly string[], owner: Ownership) {
     this.#owner = owner;
@@ -59,7 +59,7 @@ export class ErrorFiles {
   }
 
   forget(index: number): void {
-    if (this.#there.delete(index)) this.#then(() => removeFile(this.#path(index)));
+    if (this.#there.delete(index)) this.#then(() => this.#owner.delete(this.#path(index)));
   }
 
   /** Resolves when all pending writes have finished or failed. */
@@ -68,7 +68,7 @@ export class ErrorFiles {
   }
 
   /** Queues a file operation. Its failure is ignored, since the call's error is also in the report. */
-  #then(act: () => Promise<void>): void {
+  #then(act: () => Promise<unknown>): void {
     const actIfOwner = () => (this.#owner.check() === "held" ? act() : undefined);
     this.#work = this.#work.then(actIfOwner).catch(() => undefined);
   }

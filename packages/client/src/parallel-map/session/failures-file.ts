@@ -2,8 +2,8 @@
 // errors.
 
 import { writeFile } from "node:fs/promises";
-import type { RunPaths } from "@acme/runs";
-import { removeFile } from "@acme/runtime/files";
+import type { Ownership, RunPaths } from "@acme/runs";
+import { removeFileSync } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
 import { type FailureRecord, recordOf } from "../report/failure-text.js";
 import { messageLimits } from "../report/limits.js";
@@ -18,8 +18,9 @@ export class FailuresFile {
   }
 
   /** Writes the file. If no call failed, removes the file of an earlier session instead. */
-  async write({ name, failures: path }: RunPaths, calls: number): Promise<void> {
-    if (this.#failed === 0) return removeFile(path);
+  async write(owner: Ownership, { name, failures: path }: RunPaths, calls: number): Promise<void> {
+    owner.refuseUnlessHeld();
+    if (this.#failed === 0) return removeFileSync(path);
     const failures = this.#records.sort((a, b) => a.index - b.index);
     const content = { schema: 1, function: name, calls, failed: this.#failed, failures };
     await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);

@@ -1,5 +1,5 @@
-// Creates the folder for the pickles of a Python map. They are written before the map is opened, when its
-// run has no owner yet.
+// Creates the folder for the pickles of a Python map. They are written before the map is opened, so the
+// run is claimed here already. Otherwise `tidy` or another map could delete them as unused.
 
 import { mkdir, mkdtemp } from "node:fs/promises";
 import { homedir } from "node:os";
@@ -7,19 +7,34 @@ import { dirname, join, resolve } from "node:path";
 import type { PlaceRequest } from "@acme/protocol";
 import {
   makeRunFolder,
+  type Ownership,
+  type RunPaths,
   recordedName,
   refuseLinks,
+  releaseUnopened,
   removeIfEmpty,
   runPaths,
-  tidyRunFolders,
 } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { cleanUp, cleanUpIfEmpty, entryAt, existsNow, namesIn } from "@acme/runtime/files";
+import { cleanUp, cleanUpIfEmpty, entryAt, namesIn } from "@acme/runtime/files";
+import { tidyRunFolders } from "../control/cleanup.js";
+import { takeOverRun } from "../control/take-over.js";
+import { isGuestIn } from "./plan-run.js";
 
 const prefix = ".acme-objects-";
 
 /** A folder that has been empty for this long is not about to be filled by another map. */
 const leftoverAgeMs = 3_600_000;
+
+/** The runs that were claimed for their pickles and have not been opened yet, by records folder. */
+const reserved = new Map<string, Ownership>();
+
+/** Hands over the ownership that {@link makeObjectsFolder} took, or returns undefined if there is none. */
+export function takeReserved({ records }: RunPaths): Ownership | undefined {
+  const owner = reserved.get(records);
+  reserved.delete(records);
+  return owner;
+}
 
 /** @internal */
 export interface ObjectsFolder {
@@ -27,11 +42,11 @@ export interface ObjectsFolder {
   readonly folder: string | null;
   readonly name: string | null;
   readonly objects: string;
-  /** Deletes the objects folder, unless a stored run needs it. */
+  /** Releases the run unless a map has opened it. Deletes the objects folder unless a stored run needs it. */
   release(): Promise<void>;
 }
 
-/** @internal @throws OutputFolderError, RunFolderLinkError */
+/** @internal @throws OutputFolderError, RunFolderLinkError, RunInUseError, RunDetachedError */
 export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsFolder> {
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
   if (isTemporary) {
@@ -49,17 +64,19 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   for (const note of notes) standardError.write(`acme: ${note}\n`);
   const folder = await makeRunFolder(outputDir);
   const name = await recordedName({ name: request.function }, folder);
-  const paths = runPaths(folder, { name });
+  const paths = runPaths(folder, { name, isGuest: await isGuestIn(folder, name) });
   refuseLinks(paths);
-  const { objects, run } = paths;
-  await mkdir(objects, { recursive: true });
+  reserved.set(paths.records, await takeOverRun(paths));
   const release = async () => {
-    if (existsNow(run)) return;
-    await cleanUp(objects);
-    await cleanUpIfEmpty(dirname(objects));
+    const owner = takeReserved(paths);
+    if (owner !== undefined) await releaseUnopened(owner, paths);
     await removeIfEmpty(folder);
   };
-  return { folder, name, objects, release };
+  await mkdir(paths.objects, { recursive: true }).catch(async (error: unknown) => {
+    await release();
+    throw error;
+  });
+  return { folder, name, objects: paths.objects, release };
 }
 
 /** Removes empty folders of earlier maps. On NFS these remain if a worker still had an array memory-mapped. */

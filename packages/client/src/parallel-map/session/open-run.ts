@@ -3,33 +3,32 @@
 // so that a rejected update loses no results. The coordinator of a detached run does not plan; it continues
 // the plan that was accepted at submission.
 
-import { mkdir } from "node:fs/promises";
-import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import {
   type CallState,
-  discardRunFolder,
   earlierAttributes,
   isCopied,
   isInContainer,
   knownRun,
   NoRunError,
   type Ownership,
-  OwnerToken,
   ownAttributes,
   type RunFile,
-  type RunPaths,
   RunState,
   readRunFile,
   refuseLinks,
+  releaseUnopened,
+  removeIfEmpty,
+  removeRecords,
   removeTemporaries,
   type StoredResult,
   type StoredRun,
   taskIdAt,
 } from "@acme/runs";
-import { cleanUp, cleanUpIfEmpty, entriesIn, existsNow } from "@acme/runtime/files";
-import { takeOverDetached } from "../control/take-over.js";
+import { cleanUpIfEmpty } from "@acme/runtime/files";
+import { takeOverRun } from "../control/take-over.js";
 import { defaultSizeNotes } from "./default-sizes.js";
+import { takeReserved } from "./objects-folder.js";
 import {
   allCalls,
   type MapOnDisk,
@@ -73,14 +72,10 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   const packed = map.coordinator === undefined ? await packMap(map) : undefined;
   const { paths, isGuest } = await placeInFolder(map);
   refuseLinks(paths);
-  if (map.coordinator === undefined) {
-    await takeOverDetached(paths);
-    await mkdir(paths.records, { recursive: true });
-  }
-  const owner = map.coordinator?.owner ?? (await OwnerToken.claim(paths.records));
+  const owner = map.coordinator?.owner ?? takeReserved(paths) ?? (await takeOverRun(paths));
   try {
-    await removeTemporaries(paths.records);
-    await removeTemporaries(map.folder, [paths.container, paths.provenance]);
+    await removeTemporaries(owner, paths.records);
+    await removeTemporaries(owner, map.folder, [paths.container, paths.provenance]);
     const before = await readRunFile(paths.run);
     const run = before ?? (packed && newRun(map, packed.inputs));
     if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
@@ -91,8 +86,7 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
     const sizeNotes = await defaultSizeNotes(map, opened.state, opened.planned);
     return { ...opened, owner, isNew: before === undefined, sizeNotes };
   } catch (error) {
-    if (existsNow(paths.run)) await owner.release();
-    else await removeRecords(owner, paths);
+    await releaseUnopened(owner, paths);
     throw error;
   }
 }
@@ -172,18 +166,10 @@ export async function discardRun(
   // The folder may hold another run by now.
   if (owner.check() !== "held") return owner.abandon();
   if (!isNew) return owner.release();
-  await cleanUp(paths.provenance);
+  await owner.delete(paths.provenance);
+  if (how.withContainer) await owner.delete(paths.container);
+  // Keep the folders if another process has put files there in the meantime.
+  if (paths.payload !== paths.folder) await cleanUpIfEmpty(paths.payload);
   await removeRecords(owner, paths);
-  await discardRunFolder(paths, how);
-}
-
-/** Removes the records of a run that failed to start. Subfolders with the records of other functions are kept. */
-async function removeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
-  const { records, errors, observed, sources } = paths;
-  await owner.abandon();
-  for (const folder of [errors, observed, sources]) await cleanUp(folder);
-  for (const entry of entriesIn(records)) {
-    if (entry.isFile()) await cleanUp(join(records, entry.name));
-  }
-  await cleanUpIfEmpty(records);
+  await removeIfEmpty(paths.folder);
 }

@@ -109,8 +109,7 @@ export async function planOnly(
  * @throws OutputExistsError
  */
 export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk) {
-  const first = await readRunFile(runPaths(folder, { name }).run);
-  const isGuest = first !== undefined && first.name !== name;
+  const isGuest = await isGuestIn(folder, name);
   const paths = runPaths(folder, { name, kind, isGuest });
   if ((await readRunFile(paths.run)) !== undefined) return { paths, isGuest };
   // Refuse to overwrite existing files that belong to no recorded run.
@@ -118,6 +117,12 @@ export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk
     kind === "serialized" ? await resultFilesIn(paths) : [paths.payload, paths.container];
   for (const path of places) if (existsNow(path)) throw new OutputExistsError(path);
   return { paths, isGuest };
+}
+
+/** Whether another function has used the run folder first. */
+export async function isGuestIn(folder: string, name: string): Promise<boolean> {
+  const first = await readRunFile(runPaths(folder, { name }).run);
+  return first !== undefined && first.name !== name;
 }
 
 async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {

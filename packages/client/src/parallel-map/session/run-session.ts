@@ -31,14 +31,14 @@ import {
   sessionStart,
   TakenArguments,
   taskIdAt,
-  tidyRunFolders,
   type WrittenResult,
   warningsOf,
   writeFrames,
 } from "@acme/runs";
-import { cleanUp, cleanUpIfEmpty } from "@acme/runtime/files";
+import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
+import { tidyRunFolders } from "../control/cleanup.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
@@ -425,7 +425,7 @@ export class RunSession {
     const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
     if (path === undefined) return;
     const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
-    if (ids.every((id) => isBack.has(id))) await cleanUp(path);
+    if (ids.every((id) => isBack.has(id))) await this.#run.owner.delete(path);
     else
       this.#runFile.warn(
         `the files of some results are gone: ${basename(path)} has what is left of them`,
@@ -439,7 +439,7 @@ export class RunSession {
     const isRewritten = !this.#run.isInside && !this.#run.isSettled;
     if (isRewritten && isAllInside && this.container.replacesFiles)
       await this.#runFile.markTidied();
-    await this.#failures.write(this.paths, calls);
+    await this.#failures.write(this.#run.owner, this.paths, calls);
     return isAllInside;
   }
 
@@ -454,14 +454,14 @@ export class RunSession {
 
   async #letGo(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
     const { paths } = this;
-    const { owner } = this.#run;
+    const { owner, storedRun } = this.#run;
     const journal = this.#accepted?.journal;
     await this.#watch.end();
     try {
       if (this.lost.aborted || journal === undefined) return;
-      await removeTemporaries(paths.payload);
+      await removeTemporaries(owner, paths.payload);
       if (paths.written !== paths.payload) {
-        await removeTemporaries(paths.written);
+        await removeTemporaries(owner, paths.written);
         await cleanUpIfEmpty(paths.written);
       }
       if (this.#taken !== undefined) {
@@ -475,7 +475,7 @@ export class RunSession {
       await this.#writeProvenance({ ended: new Date().toISOString(), outcome }, synced);
       // Delete before releasing the run, since the next update may link to these files. Leftover files are
       // harmless.
-      if (dropsFiles) await dropCopied(this.#run.storedRun, { withRemoved: false }).catch(() => 0);
+      if (dropsFiles) await dropCopied(owner, storedRun, { withRemoved: false }).catch(() => 0);
     } finally {
       await journal?.close();
       // Release even after an error such as a full disk, so that the next owner does not have to wait.

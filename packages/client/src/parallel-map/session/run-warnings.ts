@@ -140,7 +140,8 @@ export class RunFileWriter {
   }
 
   #write(): Promise<unknown> {
-    const write = () => this.#owner.check() === "held" && writeRunFile(this.#path, this.run, true);
+    const how = { replace: true, guard: this.#owner.refuseUnlessHeld };
+    const write = () => this.#owner.check() === "held" && writeRunFile(this.#path, this.run, how);
     const writing = this.#writing.then(write);
     this.#writing = writing.catch(() => undefined);
     return writing;

@@ -69,6 +69,7 @@ export class SessionContainer {
       attributes,
       inputs,
       isLinked,
+      guard: run.owner.refuseUnlessHeld,
     };
     const hasGroups =
       kind !== "serialized" && layout === null && count <= storageLimits.componentsHeld;

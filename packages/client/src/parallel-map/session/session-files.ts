@@ -213,7 +213,7 @@ export class SessionFiles {
       if (found[0] !== pattern.path) this.record.products.set(pattern.path, found.length);
     }
     // Ignore write errors, since a full disk is reported when a result cannot be written.
-    await mergeObservations(storedRun.paths, unrecorded).catch(() => undefined);
+    await mergeObservations(this.#run.owner, storedRun.paths, unrecorded).catch(() => undefined);
     await this.save().catch(() => undefined);
     const { sha256: version = "", doubt } = storedRun.run.code.at(-1) ?? {};
     const state = {

@@ -9,8 +9,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { cleanup, verify } from "@acme/runs";
+import { verify } from "@acme/runs";
 import { expect, test } from "vitest";
+import { cleanup } from "../control/cleanup.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";

@@ -5,7 +5,8 @@
 import { randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { cleanUp, readTextNow, removeFile, statNow } from "@acme/runtime/files";
+import type { Ownership } from "@acme/runs";
+import { cleanUp, readTextNow, removeFileSync, statNow } from "@acme/runtime/files";
 import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
 import { detachLimits } from "../core/detach-limits.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
@@ -156,11 +157,12 @@ export async function reserveRoom(place: Place): Promise<void> {
 export const freeReserve = (place: Place): Promise<boolean> => cleanUp(reservePath(place));
 
 /** Removes the records of a finished detached submission, so that the run can be continued. */
-export async function forgetDetached(place: Place): Promise<void> {
+export async function forgetDetached(owner: Ownership, place: Place): Promise<void> {
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
-    await removeFile(pathOf(place, part));
+    owner.refuseUnlessHeld();
+    removeFileSync(pathOf(place, part));
   }
-  await freeReserve(place);
+  await owner.delete(reservePath(place));
 }
 
 export const requestPath = (folder: string): string => join(folder, "request.json");

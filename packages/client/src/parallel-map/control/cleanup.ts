@@ -1,13 +1,30 @@
 // Deletes old run folders that have default names and are not in use, and notifies the user when there are
 // many.
 
-import { join, resolve } from "node:path";
+import { renameSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
-import { cleanUp, entriesIn, namesIn, statNow } from "@acme/runtime/files";
+import {
+  guestIn,
+  isRunFolderName,
+  mainRecords,
+  type Ownership,
+  type RunPaths,
+  refuseLinks,
+  runPaths,
+} from "@acme/runs";
+import { storageLimits } from "@acme/runs/limits";
+import {
+  cleanUp,
+  entriesIn,
+  existsNow,
+  isOutOfSpace,
+  namesIn,
+  statNow,
+  systemCodeOf,
+} from "@acme/runtime/files";
 import { counted, type Reader } from "@acme/runtime/text";
-import { storageLimits } from "../limits.js";
-import { isOwned } from "../records/run-owner.js";
-import { guestIn, isRunFolderName, mainRecords } from "../records/run-paths.js";
+import { claimIdle } from "./claim-idle.js";
 
 /** Options of {@link cleanup}. */
 export interface CleanupOptions {
@@ -27,8 +44,12 @@ export interface CleanupReport {
 
 const dayMs = 86_400_000;
 
+/** Ends the name of a run folder while it is being deleted. */
+const deleting = ".deleting";
+
 /**
- * Deletes old run folders with default names (`ACME_YYYYMMDD-hhmmss-ffffff`), and no others.
+ * Deletes old run folders with default names (`ACME_YYYYMMDD-hhmmss-ffffff`), and no others. Folders of runs in
+ * progress are kept, including detached runs that wait in a queue.
  *
  * @throws ArgumentError if `olderThanDays` is not a non-negative number
  * @example
@@ -47,15 +68,20 @@ export async function cleanup({
   const removed: string[] = [];
   const kept: string[] = [];
   for (const entry of entriesIn(resolve(folder))) {
-    if (!entry.isDirectory() || !isRunFolderName(entry.name)) continue;
+    if (!entry.isDirectory() || !isRunFolderName(basename(entry.name, deleting))) continue;
     const path = join(resolve(folder), entry.name);
+    if (entry.name.endsWith(deleting)) {
+      // An earlier cleanup was interrupted.
+      await cleanUp(path);
+      continue;
+    }
     const mtimeMs = statNow(path)?.mtimeMs;
     if (mtimeMs === undefined) continue;
     // The age could be negative: a file server's clock may be ahead, and mtime is more precise than
     // `Date.now()`.
     const ageMs = Math.max(0, Date.now() - mtimeMs);
     if (ageMs < olderThanDays * dayMs) continue;
-    if (await remove(path)) removed.push(path);
+    if (await removeIfIdle(path, mtimeMs)) removed.push(path);
     else kept.push(path);
   }
   return { removed, kept };
@@ -87,21 +113,50 @@ export async function tidyRunFolders(
   return notes;
 }
 
-/** Whether the run of any function in this run folder has a live owner. */
-async function isInUse(path: string): Promise<boolean> {
-  const main = mainRecords(path);
-  for (const entry of entriesIn(main)) {
-    const isGuest = entry.isDirectory() && guestIn(entry.name) !== undefined;
-    if (isGuest && (await isOwned(join(main, entry.name)))) return true;
-  }
-  return isOwned(main);
+/** Returns the paths of each function's run in a run folder. Only their records are of use. */
+function runsIn(folder: string): RunPaths[] {
+  const main = mainRecords(folder);
+  if (!existsNow(main)) return [];
+  const guests = entriesIn(main).flatMap(
+    (entry) => (entry.isDirectory() && guestIn(entry.name)) || [],
+  );
+  return [
+    runPaths(folder, { name: "" }),
+    ...guests.map((name) => runPaths(folder, { name, isGuest: true })),
+  ];
 }
 
-async function remove(path: string): Promise<boolean> {
+/**
+ * Deletes a run folder as the owner of all its runs. Returns false if it is in use, has changed since
+ * `mtimeMs`, or cannot be deleted.
+ */
+async function removeIfIdle(folder: string, mtimeMs: number): Promise<boolean> {
+  const owners: Ownership[] = [];
   try {
-    if (await isInUse(path)) return false;
-    return await cleanUp(path);
+    const runs = runsIn(folder);
+    for (const paths of runs) {
+      refuseLinks(paths);
+      const owner = await claimIdle(paths).catch(unlessDiskFull);
+      if (owner !== undefined) owners.push(owner);
+    }
+    if (statNow(folder)?.mtimeMs !== mtimeMs || runsIn(folder).length !== runs.length) return false;
+    for (const owner of owners) owner.refuseUnlessHeld();
+    // The tokens are deleted with the folder. Once it is renamed, no new run can begin in what is left.
+    renameSync(folder, folder + deleting);
+    if (await cleanUp(folder + deleting)) return true;
+    renameSync(folder + deleting, folder);
+    return false;
   } catch {
     return false;
+  } finally {
+    for (const owner of owners) await owner.release().catch(() => {});
   }
+}
+
+/**
+ * A claim fails for lack of space only after the run was found idle, and then nobody else can claim it
+ * either. Cleaning up must work on a full disk.
+ */
+function unlessDiskFull(error: unknown): undefined {
+  if (systemCodeOf(error) !== "disk-full" && !isOutOfSpace(error)) throw error;
 }

@@ -1,0 +1,37 @@
+// Takes ownership of a run that nobody is using. The absence of an owner does not show that, because a
+// detached run has none while it is queued or moves from one job to the next.
+
+import { type Ownership, OwnerToken, type RunPaths, refuseOwned } from "@acme/runs";
+import { RunDetachedError } from "../errors/map-errors.js";
+import { read } from "../status/records.js";
+import { hasEnded, statusOf } from "../status/status.js";
+import { submissionIn } from "../status/submission.js";
+
+/**
+ * Claims a run after `refuseLive` has accepted its detached submission. That check comes first, because a
+ * claim would keep out the coordinator of a live run. A submission made since then is noticed by its id.
+ *
+ * @throws RunInUseError, RunDetachedError
+ */
+export async function claimIdle(
+  paths: RunPaths,
+  refuseLive: (paths: RunPaths) => Promise<void> = refuseDetached,
+): Promise<Ownership> {
+  const checkedId = read(paths, "")?.id;
+  await refuseLive(paths);
+  const owner = await OwnerToken.claim(paths.records);
+  const id = read(paths, "")?.id;
+  if (id === undefined || id === checkedId) return owner;
+  await owner.release();
+  throw new RunDetachedError(paths.folder, "waiting");
+}
+
+/** @throws RunDetachedError if a detached run is in progress and has no owner */
+export async function refuseDetached(paths: RunPaths): Promise<void> {
+  const submission = submissionIn(paths);
+  const status = submission && (await statusOf(submission));
+  if (status === undefined || hasEnded(status)) return;
+  // If a coordinator owns the run, name that process.
+  await refuseOwned(paths.records);
+  throw new RunDetachedError(paths.folder, status.state);
+}
