@@ -9,7 +9,7 @@ import sys
 ROLES = {
     "calls": ["serve"],
     "check": ["check"],
-    "dask-graphs": ["helper", "materialize", "hollow"],
+    "dask-graphs": ["helper", "materialize", "hollow", "user_code"],
     "scheduler-functions": ["functions"],
 }
 

@@ -6,12 +6,27 @@ import sys
 MEMORY_BYTES = 4 << 30
 
 
-def serve(wire, materialize, hollow):
+def serve(wire, materialize, hollow, user_code):
     msgpack = materialize.msgpack
     wire.answer(msgpack.packb({"versions": versions()}))
+    code = user_code.UserCode()
+    sys.meta_path.insert(0, code)
     while (request := wire.receive()) is not None:
         about, *frames = request
-        wire.write(materialize.reply(hollow.Hollow, frames, **msgpack.unpackb(about)))
+        question = msgpack.unpackb(about)
+        code.workers_since = question.pop("workersSince", None)
+        code.uploads = question.pop("uploads", None)
+        if "token" not in question and code.is_stale():
+            # An answer without pieces asks for a new process.
+            wire.write(materialize.join([]))
+            continue
+        try:
+            answer = materialize.reply(hollow.Hollow, frames, **question)
+        except user_code.ChangedModule as changed:
+            answer = materialize.join([msgpack.packb(materialize.failure(ImportError(str(changed))))])
+            if "counts" in question:
+                answer = materialize.join([answer])
+        wire.write(answer)
         if not materialize.unfoldings and memory() > MEMORY_BYTES:
             return
 

@@ -27,6 +27,8 @@ IDLE_SECONDS = 600
 # Of several graphs none is begun after this time, since the first ones wait.
 SEVERAL_SECONDS = 0.1
 
+UNREADABLE = "Error during deserialization of the task graph."
+
 unfoldings = {}
 # Nobody who asks for more of a graph of an earlier process may get another one's.
 tokens = itertools.count(random.getrandbits(48))
@@ -115,7 +117,7 @@ def unfold(frames, hollow):
         expression = hollow.open(message["expr_ser"], message.get("missing") or {})
     except Exception as error:
         raise RuntimeError(
-            "Error during deserialization of the task graph. This frequently occurs if the "
+            f"{UNREADABLE} This frequently occurs if the "
             "workers (or the scheduler's Python) and the client have different environments: "
             "install the same packages there."
         ) from error
@@ -381,5 +383,6 @@ def failure(error):
     return {
         "error": f"{type(error).__name__}: {error}",
         "exception": about["exception"].data,
+        "lacks_code": isinstance(error, ImportError) or str(error).startswith(UNREADABLE),
         "traceback": getattr(about["traceback"], "data", None),
     }

@@ -2,11 +2,20 @@
 
 from __future__ import annotations
 
+import re
+import sys
 from typing import Literal
+
+import dask
 
 from acme_js._node import NodeError, find_node, find_program
 
-ErrorCode = Literal["NODE_MISSING", "NODE_TOO_OLD", "SCHEDULER_MISSING", "SCHEDULER_START"]
+ErrorCode = Literal[
+    "DASK_TOO_OLD", "NODE_MISSING", "NODE_TOO_OLD", "SCHEDULER_MISSING", "SCHEDULER_START"
+]
+
+OLDEST_DASK = (2025, 4)
+"""The scheduler rejects older clients and workers, whose graphs have another format."""
 
 
 class SchedulerError(RuntimeError):
@@ -19,9 +28,22 @@ class SchedulerError(RuntimeError):
 
 def scheduler_command() -> list[str]:
     """The command ``acme-scheduler``, without flags."""
+    _refuse_old_dask()
     try:
         return [find_node(), find_program("scheduler", "acme-scheduler.js")]
     except NodeError as error:
         if error.code == "PROGRAM_MISSING":
             raise SchedulerError(str(error), "SCHEDULER_MISSING") from None
         raise SchedulerError(str(error), error.code) from None
+
+
+def _refuse_old_dask() -> None:
+    """Fails before anything starts, since each worker would report its rejection at length."""
+    release = re.match(r"(\d+)\.(\d+)", dask.__version__)
+    if release and (int(release[1]), int(release[2])) < OLDEST_DASK:
+        oldest = ".".join(map(str, OLDEST_DASK))
+        raise SchedulerError(
+            f"acme's scheduler needs Dask {oldest} or newer, and this Python has "
+            f'{dask.__version__}: run {sys.executable} -m pip install "distributed>={oldest}"',
+            "DASK_TOO_OLD",
+        )

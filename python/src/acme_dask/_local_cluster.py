@@ -35,7 +35,7 @@ class LocalCluster(distributed.LocalCluster):
     Raises
     ------
     SchedulerError
-        If Node is missing or too old.
+        If Node is missing, or Node or Dask is too old.
     """
 
     __signature__ = _DASKS_SIGNATURE
@@ -43,7 +43,7 @@ class LocalCluster(distributed.LocalCluster):
     scheduler_comm: Any
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        # Check for Node now, so that Dask does not wrap the error in "Cluster failed to start".
+        # Check Node and Dask now, or Dask would wrap the error in "Cluster failed to start".
         scheduler_command()
         options = {**_DASKS_SIGNATURE.bind(*args).arguments, **kwargs}
         host = options.get("host") or options.get("ip")

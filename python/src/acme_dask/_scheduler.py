@@ -50,7 +50,7 @@ class Scheduler(ProcessInterface):
     Raises
     ------
     SchedulerError
-        If Node is missing or too old, or the scheduler does not start.
+        If Node is missing, Node or Dask is too old, or the scheduler does not start.
     TypeError
         For arguments that only a scheduler in Python can follow, such as ``plugins``.
     """

@@ -18,6 +18,8 @@ export interface UnfoldFailure {
   readonly error: string;
   readonly exception: Uint8Array;
   readonly traceback: Uint8Array | null;
+  /** True if unpickling or an import failed, so that a process with other modules may succeed. */
+  readonly lacksCode: boolean;
 }
 
 type Document = ReadonlyMap<string, unknown>;
@@ -190,6 +192,7 @@ function failureOf(from: Document): UnfoldFailure {
   return {
     error: String(from.get("error")),
     exception,
+    lacksCode: from.get("lacks_code") === true,
     traceback: traceback instanceof Uint8Array ? traceback : null,
   };
 }

@@ -1,5 +1,6 @@
 // Manages the scheduler's Python helper process, which unfolds (materializes) Dask graphs one request at a
 // time. The helper starts on first use and is restarted if it dies, with a pause if it keeps dying.
+// It is also replaced when its modules are out of date, since Python cannot unload them.
 import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
@@ -10,6 +11,14 @@ import { PythonChild, splitPieces } from "./python-child.js";
 
 /** The package versions of a Python process. */
 type PythonVersions = ReadonlyMap<string, string>;
+
+/** A request, with what the helper needs to decide which files it may import; see `user_code.py`. */
+type HelperQuestion = UnfoldQuestion & {
+  /** When the oldest Python worker connected, in seconds since the epoch. */
+  readonly workersSince?: number | null;
+  /** The folder of uploaded files. */
+  readonly uploads?: string | null;
+};
 
 /**
  * A Python process that unfolds graphs.
@@ -28,7 +37,8 @@ export class PythonHelper {
   /** The start times of recent processes, except those stopped on purpose. Used to count crashes. */
   #deathsMs: number[] = [];
   #isClosed = false;
-  #isStale = false;
+  /** Outdated processes that still have requests to answer. */
+  readonly #retired = new Set<PythonProcess>();
   /** The last startup error, and when to try again. */
   #refused: { readonly error: PythonError; readonly untilMs: number } | undefined;
 
@@ -41,9 +51,16 @@ export class PythonHelper {
     this.#importFrom = importFrom;
   }
 
-  /** Marks the importable files as changed. The process restarts at the next request that finds it idle. */
+  /** Makes later requests go to a new process, which imports all modules again. */
   renew(): void {
-    this.#isStale = true;
+    const old = this.#process;
+    if (old === undefined || old.isOver) return;
+    this.#process = undefined;
+    this.#deathsMs.pop();
+    this.#retired.add(old);
+    // A process that is still starting must not fail those who wait for it.
+    const stop = () => this.#stopIfRetired(old);
+    old.ready.then(stop, stop);
   }
 
   /**
@@ -62,9 +79,19 @@ export class PythonHelper {
    * @throws PythonError if the process exits or times out. The next request starts a new process, which
    *   cannot continue partly unfolded graphs
    */
-  async ask(question: UnfoldQuestion, signal?: AbortSignal): Promise<Uint8Array> {
-    const helper = this.#running();
-    await helper.ready;
+  async ask(question: HelperQuestion, signal?: AbortSignal): Promise<Uint8Array> {
+    for (;;) {
+      const helper = this.#running();
+      await helper.ready;
+      if (helper !== this.#process) continue;
+      const answer = await this.#askOne(helper, question, signal);
+      if (splitPieces(answer).length > 0) return answer;
+      // The process has imported a file that has changed since.
+      if (helper === this.#process) this.renew();
+    }
+  }
+
+  async #askOne(helper: PythonProcess, question: HelperQuestion, signal?: AbortSignal) {
     if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "the request was cancelled");
     const leave = () => {
       if (helper.questions === 1) this.#stop(helper);
@@ -74,26 +101,28 @@ export class PythonHelper {
       return await helper.ask(question);
     } finally {
       signal?.removeEventListener("abort", leave);
+      this.#stopIfRetired(helper);
     }
+  }
+
+  #stopIfRetired(helper: PythonProcess): void {
+    if (helper.questions === 0 && this.#retired.delete(helper)) helper.stop();
   }
 
   /** Ends the process. */
   close(): void {
     this.#isClosed = true;
-    this.#process?.stop();
+    for (const one of [this.#process, ...this.#retired]) one?.stop();
   }
 
   /** Stops the process without counting this as a crash. */
   #stop(running: PythonProcess): void {
     running.stop();
-    this.#deathsMs.pop();
+    if (running === this.#process) this.#deathsMs.pop();
   }
 
   #running(): PythonProcess {
-    if (this.#process !== undefined && !this.#process.isOver) {
-      if (!this.#isStale || this.#process.questions > 0) return this.#process;
-      this.#stop(this.#process);
-    }
+    if (this.#process !== undefined && !this.#process.isOver) return this.#process;
     if (this.#isClosed) throw new PythonError("PYTHON_UNAVAILABLE", "the helper was closed");
     const nowMs = performance.now();
     if (this.#refused !== undefined && nowMs < this.#refused.untilMs) throw this.#refused.error;
@@ -103,7 +132,6 @@ export class PythonHelper {
       const message = `the helper process ${this.executable} has died ${this.#deathsMs.length} times`;
       throw new PythonError("PYTHON_UNAVAILABLE", message);
     }
-    this.#isStale = false;
     this.#process = new PythonProcess(this.executable, this.#importFrom());
     this.#deathsMs.push(nowMs);
     this.#process.ready.then(
@@ -155,7 +183,7 @@ export class PythonProcess {
   }
 
   /** Queues a request. @throws PythonError if the process ends before answering */
-  ask(question: UnfoldQuestion): Promise<Uint8Array> {
+  ask(question: HelperQuestion): Promise<Uint8Array> {
     const { frames, ...about } = { frames: [], ...question };
     const answer = this.#next(pythonLimits.helperAnswerMs);
     this.#child.write([...encodeMessage(about), ...frames]);
@@ -193,10 +221,13 @@ export class PythonProcess {
   }
 }
 
-/** Builds PYTHONPATH. Drops empty entries, as in `:/more`, which would add the working directory. */
+/**
+ * Builds PYTHONPATH, in which uploaded files come first, as on Dask's workers. Drops empty entries, as in
+ * `:/more`, which would add the working directory.
+ */
 function pathOf(importFrom: readonly string[]): string {
   const given = (process.env.PYTHONPATH ?? "").split(delimiter);
-  return [...given.filter((folder) => folder !== ""), ...importFrom].join(delimiter);
+  return [...importFrom, ...given.filter((folder) => folder !== "")].join(delimiter);
 }
 
 function versionsOf(hello: Uint8Array): PythonVersions {

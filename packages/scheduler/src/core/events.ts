@@ -146,6 +146,8 @@ export interface UnfoldFailure {
   error: string;
   exception?: Uint8Array | undefined;
   traceback?: Uint8Array | null | undefined;
+  /** True if a process with other modules may succeed. */
+  lacksCode?: boolean | undefined;
 }
 
 /** Asks a Python worker to assign a shuffle's partitions. The reply is a `shuffle-planned` event. */

@@ -22,7 +22,12 @@ import {
 } from "@acme/python";
 import { cleanUpSync } from "@acme/runtime/files";
 import type { PlanShuffle } from "../core/index.js";
-import type { PythonSide, PythonSideParts, UnfoldOrder } from "../shell/python-side.js";
+import type {
+  PythonSide,
+  PythonSideParts,
+  UnfoldOrder,
+  WorkerTimes,
+} from "../shell/python-side.js";
 import { unfoldLimits } from "./limits.js";
 import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
 
@@ -35,7 +40,9 @@ const defaultPython = "python3";
 export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideParts;
   readonly #helper: PythonHelper;
-  readonly #known = new KnownNames();
+  #known = new KnownNames();
+  /** When the oldest Python worker and the newest one connected, as of the previous graph. */
+  #workersBefore: WorkerTimes | null = null;
   /** For each graph sent to Python to be checked, the functions and classes that its pickle imports. */
   readonly #unknown = new WeakMap<object, ReadonlySet<string>>();
   readonly #files = new UploadedFiles();
@@ -58,7 +65,7 @@ export class PythonGraphs implements PythonSide {
     this.#helper = new PythonHelper(python ?? defaultPython, importFrom);
     const keep = (file: UploadedFile) => {
       this.#files.keep(file);
-      this.#helper.renew();
+      this.#forgetCode();
     };
     for (const file of parts.uploads.follow(keep)) keep(file);
   }
@@ -68,6 +75,7 @@ export class PythonGraphs implements PythonSide {
    * functions and classes that it uses. Returns null otherwise.
    */
   quick(message: Message): UnfoldedGraph | null {
+    this.#noticeNewWorkers();
     const { expr_ser: folded } = message;
     if (folded instanceof Serialized) message.expr_ser = thinGraph(folded);
     const quick = quickUnfold(message);
@@ -78,8 +86,10 @@ export class PythonGraphs implements PythonSide {
   }
 
   async unfold({ messages, at, isWhole }: UnfoldOrder, signal: AbortSignal): Promise<Outcome[]> {
+    this.#noticeNewWorkers();
+    const known = this.#known;
     const ask: Ask = (question) =>
-      at === null ? this.#helper.ask(question, signal) : this.#askWorker(at, question, signal);
+      at === null ? this.#askHelper(question, signal) : this.#askWorker(at, question, signal);
     const answers = await firstAnswers(messages, isWhole, ask);
     const outcomes: Outcome[] = [];
     for (const message of messages) {
@@ -87,8 +97,10 @@ export class PythonGraphs implements PythonSide {
       if (answer === undefined) break;
       const outcome = await readOn(message, answer, ask);
       if ("lacks" in outcome) break;
+      // Such a graph is sent again as the first of its batch, so that another process can try it.
+      if ("error" in outcome && outcome.lacksCode && outcomes.length > 0) break;
       const names = this.#unknown.get(message);
-      if (names !== undefined && "keys" in outcome) this.#known.learn(names);
+      if (names !== undefined && "keys" in outcome) known.learn(names);
       outcomes.push(outcome);
     }
     return outcomes;
@@ -109,6 +121,25 @@ export class PythonGraphs implements PythonSide {
     this.#helper.close();
     await this.functions.close();
     this.#files.remove();
+  }
+
+  /** Once all workers have been replaced, as by `client.restart()`, none has the modules of before. */
+  #noticeNewWorkers(): void {
+    const [before, now] = [this.#workersBefore, this.#parts.workerTimes()];
+    this.#workersBefore = now;
+    if (before !== null && (now === null || now.oldestMs > before.newestMs)) this.#forgetCode();
+  }
+
+  #forgetCode(): void {
+    this.#helper.renew();
+    this.#known = new KnownNames();
+  }
+
+  #askHelper(question: UnfoldQuestion, signal: AbortSignal): Promise<Uint8Array> {
+    const times = this.#parts.workerTimes();
+    const workersSince = times && times.oldestMs / 1000;
+    const uploads = this.#files.folder ?? null;
+    return this.#helper.ask({ ...question, workersSince, uploads }, signal);
   }
 
   async #askWorker(
@@ -162,9 +193,15 @@ class UploadedFiles {
     this.#folder ??= mkdtempSync(join(tmpdir(), "acme-uploads-"));
     const file = join(this.#folder, filename);
     writeFileSync(file, data);
+    // Python would reuse the bytecode of an upload of the same size within the same second.
+    cleanUpSync(join(this.#folder, "__pycache__"));
     const isArchive = archives.has(extname(filename));
     if (isArchive) this.#archives.add(file);
     if (load && (isArchive || extname(filename) === ".py")) this.#modules.add(file);
+  }
+
+  get folder(): string | undefined {
+    return this.#folder;
   }
 
   /** The entries to add to Python's import path. */

@@ -31,6 +31,12 @@ export interface PythonPickles {
   spreadPlugin(plugin: Uint8Array): SpreadPlugin | null;
 }
 
+/** When the oldest connected Python worker and the latest one registered, in milliseconds since the epoch. */
+export interface WorkerTimes {
+  readonly oldestMs: number;
+  readonly newestMs: number;
+}
+
 /** The services that the scheduler provides to its Python side. */
 export interface PythonSideParts {
   readonly pool: RpcPool;
@@ -38,6 +44,8 @@ export interface PythonSideParts {
   readonly uploads: Uploads;
   /** Addresses of the workers that run Python. */
   readonly pythonWorkers: () => readonly string[];
+  /** Returns null if no Python worker is connected. */
+  readonly workerTimes: () => WorkerTimes | null;
   /** Returns the scheduler's id and address. Only valid once it is listening. */
   readonly about: () => { readonly id: string; readonly address: string };
 }

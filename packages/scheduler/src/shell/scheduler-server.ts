@@ -204,6 +204,7 @@ class RunningScheduler implements SchedulerServer {
       pool: this.#pool,
       uploads: this.#uploads,
       pythonWorkers: () => pythonWorkers({ state: this.#state }),
+      workerTimes: () => this.#state.questions.workerTimes,
       about: () => ({ id: this.id, address: this.address }),
     });
     const workerPlugins = this.#foreign?.workerPlugins ?? new Map();

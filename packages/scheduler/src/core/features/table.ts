@@ -134,6 +134,7 @@ import {
   Questions,
   questionFailed,
   questionLacks,
+  retryOnWorker,
   tendQuestions,
   validateQuestions,
 } from "./python/python-work.js";
@@ -272,6 +273,7 @@ const events: Events = {
   watched: watch,
   unwatched: unwatch,
   materialized(turn, { questionId, graph, behind = [] }) {
+    if (retryOnWorker(turn, questionId, graph)) return;
     const task = endQuestion(turn, questionId);
     if (task?.type === "unfold") materialized(turn, questionId, task, [graph, ...behind]);
   },

@@ -8,6 +8,7 @@ import { coreLimits, type PythonSettings } from "../../limits.js";
 import { newOutbox, type Outbox } from "../../outbox.js";
 import { hasWork, idleSince } from "../../view.js";
 import { newState, type SchedulerState } from "../table.js";
+import { adaptiveTarget } from "../workers/adaptive.js";
 
 class World {
   nowMs = 1_000;
@@ -216,4 +217,37 @@ it("leaves a graph to a silent worker that has no task", () => {
   const world = withGraphs(1);
   world.nowMs += 20_000;
   expect(asked(world.step())).toEqual([]);
+});
+
+const lacksCode = {
+  type: "materialized",
+  questionId: 1,
+  graph: { error: "No module named 'study'", exception: new Uint8Array(1), lacksCode: true },
+} as const;
+
+function worldWithHelper(): World {
+  const world = new World({ helper: "python3", isHelperFirst: true });
+  world.step(answered("2026.8.0"));
+  return world;
+}
+
+it("lets one worker try a graph whose code the helper lacks", () => {
+  const world = worldWithHelper();
+  world.worker(2, "2026.8.0");
+  world.worker(3, "2026.8.0");
+  expect(asked(world.submit())).toEqual([null]);
+  expect(asked(world.step(lacksCode))).toEqual(["tcp://10.0.0.2:1"]);
+  expect(asked(world.step(lacksCode))).toEqual([]);
+  expect(world.state.questions.open.size).toBe(0);
+});
+
+it("asks for a worker if the helper lacks a graph's code, and waits for a limited time", () => {
+  const world = worldWithHelper();
+  world.submit();
+  expect(adaptiveTarget(world.state)).toBe(0);
+  expect(asked(world.step(lacksCode))).toEqual([]);
+  expect(adaptiveTarget(world.state)).toBe(1);
+  world.nowMs += coreLimits.questionWaitMs;
+  expect(JSON.stringify(world.step().log)).toMatch(/no Python worker is connected.*'study'/);
+  expect(adaptiveTarget(world.state)).toBe(0);
 });

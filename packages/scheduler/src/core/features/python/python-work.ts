@@ -8,7 +8,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import { log, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { heartbeatIntervalS } from "../../engine/workers.js";
-import type { FeatureEvent, UpdateGraph } from "../../events.js";
+import type { FeatureEvent, Unfolded, UpdateGraph } from "../../events.js";
 import { coreLimits, type PythonSettings } from "../../limits.js";
 import type { QuestionTask } from "../../outbox.js";
 import {
@@ -30,6 +30,8 @@ interface Question extends Asked {
   /** How often the question was reassigned from an unresponsive worker. */
   moves: number;
   helperFailures: number;
+  /** Why the helper cannot load the graph's code, which leaves it to the workers. Otherwise null. */
+  helperLacks: string | null;
   /** When the latest attempt failed. */
   failedAtMs: number;
   lastError: string;
@@ -71,10 +73,19 @@ export class Questions {
   helper: Helper | null;
   /** Python workers by Dask version, least recently asked first. */
   workers: Map<string, Set<WorkerState>> = new Map();
+  /** When each connected Python worker registered, oldest first. */
+  joinedMs: Map<WorkerState, number> = new Map();
+  lastJoinedMs = 0;
 
   constructor(settings: PythonSettings | null) {
     this.helper =
       settings?.helper == null ? null : new Helper(settings.helper, settings.isHelperFirst);
+  }
+
+  /** When the oldest connected Python worker and the latest one registered. Null if none is connected. */
+  get workerTimes(): { oldestMs: number; newestMs: number } | null {
+    const [oldestMs] = this.joinedMs.values();
+    return oldestMs === undefined ? null : { oldestMs, newestMs: this.lastJoinedMs };
   }
 }
 
@@ -97,6 +108,7 @@ export function beginQuestion(turn: Turn, task: QuestionTask): number {
     askedMs: 0,
     moves: 0,
     helperFailures: 0,
+    helperLacks: null,
     failed: new Set(),
     failedAtMs: 0,
     lastError: "",
@@ -157,6 +169,19 @@ export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "ques
   question.isWhole = true;
   goAlone(question);
   if (!assign(turn, question)) letWait(turn, question);
+}
+
+/**
+ * Passes a graph on to the workers if the helper could not load its code. They may have a module that was
+ * reloaded, or a folder that was added to their path. Returns false if the outcome is final.
+ */
+export function retryOnWorker(turn: Turn, id: number, outcome: Unfolded): boolean {
+  const question = turn.state.questions.open.get(id);
+  if (question?.doer !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
+  question.doer = null;
+  question.helperLacks = outcome.error;
+  if (!assign(turn, question)) letWait(turn, question);
+  return true;
 }
 
 /** Removes the batched graphs from a question, and returns them. */
@@ -235,14 +260,17 @@ function relieve(turn: Turn, question: Question): void {
 
 const heartbeatMs = ({ state }: Turn): number => heartbeatIntervalS(state.workers.size) * 1000;
 
-export function joinQuestions({ state }: Turn, worker: WorkerState): void {
+export function joinQuestions({ state, nowMs }: Turn, worker: WorkerState): void {
   if (!runsPython(worker)) return;
+  state.questions.joinedMs.set(worker, nowMs);
+  state.questions.lastJoinedMs = nowMs;
   const release = worker.versions.dask ?? "";
   getOrInsert(state.questions.workers, release, () => new Set()).add(worker);
 }
 
 /** Removes a worker from the candidates. Its open questions fail separately, with `question-failed` events. */
 export function leaveQuestions({ state }: Turn, worker: WorkerState): void {
+  state.questions.joinedMs.delete(worker);
   const release = worker.versions.dask ?? "";
   const known = state.questions.workers.get(release);
   if (known?.delete(worker) && known.size === 0) state.questions.workers.delete(release);
@@ -287,8 +315,8 @@ function waitsAfterFailure(turn: Turn, question: Question): number {
 
 const failuresOf = ({ failed, helperFailures }: Question): number => failed.size + helperFailures;
 
-const mayHelp = ({ task, helperFailures }: Question): boolean =>
-  task.type === "unfold" && helperFailures < coreLimits.helperAttempts;
+const mayHelp = ({ task, helperFailures, helperLacks }: Question): boolean =>
+  task.type === "unfold" && helperLacks === null && helperFailures < coreLimits.helperAttempts;
 
 /** Assigns a question to the best available process. Returns false if there is none at present. */
 function assign(turn: Turn, question: Question): boolean {
@@ -354,6 +382,13 @@ function whyNot({ state }: Turn, question: Question): string {
   }
   if (state.settings.python === null) {
     return "this scheduler was started without Python, which graphs of Python clients need";
+  }
+  if (failures === 0 && question.helperLacks !== null) {
+    const why = state.questions.workers.size > 0 ? "has enough memory for it" : "is connected";
+    return (
+      `The scheduler's Python cannot load the code of this graph, and no Python worker ${why}. ` +
+      `Start such a worker, or make the modules importable before the cluster starts. ${question.helperLacks}`
+    );
   }
   const hint =
     "Scatter large data first (`client.scatter`), or start the scheduler with `--python " +

@@ -13,6 +13,7 @@ import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { prefixDurationUs } from "../../policy/estimates.js";
+import type { Questions } from "../python/python-work.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { isShuffling } from "../python/shuffle-runs.js";
 
@@ -25,6 +26,7 @@ export type Remaining = Map<
 type Workers = readonly WorkerState[];
 export type Remembered = { shuffles: Shuffles; remaining: Remaining };
 type State = EngineState & Remembered;
+type TargetState = State & { questions: Questions };
 type Turn = TurnWith<Remembered>;
 type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
 
@@ -40,7 +42,7 @@ export interface TargetOptions extends OwnWorkers {
 }
 
 /** Returns the desired number of workers. */
-export function adaptiveTarget(state: State, options: TargetOptions = {}): number {
+export function adaptiveTarget(state: TargetState, options: TargetOptions = {}): number {
   const { key, lang, jobs } = options;
   const workers = speaking(staying(state), lang);
   const own = inJobs(workers, jobs);
@@ -137,7 +139,7 @@ function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
 }
 
 function wantedForWork(
-  state: State,
+  state: TargetState,
   { workers, own }: { readonly workers: Workers; readonly own: Workers },
   { targetDurationMs = coreLimits.adaptiveTargetMs, nthreads, lang }: TargetOptions,
 ): number {
@@ -152,7 +154,9 @@ function wantedForWork(
   const threadsEach =
     own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
   const wanted = Math.ceil((threads * slotsPerTask(own)) / Math.max(1, threadsEach));
-  return waiting.tasks > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+  // A graph that waits to be materialized has no tasks yet, but needs a Python worker.
+  const isWaiting = waiting.tasks > 0 || (state.questions.waiting.size > 0 && agree("py", lang));
+  return isWaiting && workers.length === 0 ? Math.max(1, wanted) : wanted;
 }
 
 /** Estimates the average slots per task, from a sample of one task per worker. */
