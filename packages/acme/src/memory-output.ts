@@ -1,6 +1,6 @@
 // Formats the line of JSON that `acme map --output memory` prints for each result.
 import { jsonText, PythonObject, pythonFields } from "@acme/client";
-import { isList } from "@acme/runtime/values";
+import { isList, temporalType } from "@acme/runtime/values";
 
 /**
  * Formats a result as JSON. Infinity is written as `1e999`, as in a run's table.
@@ -15,6 +15,7 @@ export function memoryLine(result: unknown, isPython: boolean): string {
     if (isList(value) || value instanceof Set || value instanceof Map) {
       return Array.from(value as Iterable<unknown>, plain);
     }
+    if (temporalType(value) !== undefined) return String(value);
     if (typeof value !== "object" || value === null || value instanceof Date) return value;
     return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plain(field)]));
   }

@@ -70,6 +70,9 @@ async function scatterValues(
   // Large buffers are not copied, because they have been sent by the time this function returns.
   const { refOf } = new ReferenceNames({ name: refuseRemote });
   const encoded = await encodeValues(values, { refOf });
+  for (const { warnings } of encoded) {
+    for (const { code, message } of warnings) session.warnOnce(code, message);
+  }
   const keys = options.hash
     ? contentKeys({ id: "", name: "data", frames: [], refs: [] }, encoded)
     : encoded.map(() => taskKey(`data-${randomUUID()}`));

@@ -24,6 +24,7 @@ export {
   registerByValue,
   type TaskOptions,
   task,
+  withFirstArgument,
 } from "./functions/function-options.js";
 export {
   explainFunction,

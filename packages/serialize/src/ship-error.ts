@@ -1,6 +1,7 @@
 // The errors and warnings of serialization. An error message states the problem, its cause, the path to the
 // value and a remedy.
 import { AcmeError } from "@acme/protocol";
+import { adviceFor } from "./library-advice.js";
 
 /** Why a function or value could not be shipped, or not be loaded. */
 export type ShipErrorCode =
@@ -76,7 +77,8 @@ function compose(problem: ShipProblem): string {
   if (problem.path !== undefined && problem.path.length > 0) {
     lines.push(pathLine(problem.path));
   }
-  if (problem.hint !== undefined) lines.push(`  what to do: ${problem.hint}`);
+  const hint = adviceFor(problem.hint, problem.path ?? [], problem.location);
+  if (hint !== undefined) lines.push(`  what to do: ${hint}`);
   return lines.join("\n");
 }
 
@@ -101,13 +103,14 @@ export function renamePath(
 const hasPath = (error: unknown): error is Pick<FunctionShipError, "path"> =>
   Array.isArray((error as { path?: unknown } | null | undefined)?.path);
 
-/** A warning about a serialized function, shown to the user once. */
+/** A warning about a serialized function or value, shown to the user once. */
 export interface FunctionWarning {
   readonly code:
     | "ASSIGNS_CAPTURE"
     | "CHANGED_MODULE"
     | "LARGE_CAPTURE"
     | "RECREATED_CONST"
+    | "SHARED_MEMORY"
     | "USER_GLOBAL"
     | "USES_THIS";
   readonly message: string;

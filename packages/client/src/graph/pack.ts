@@ -77,7 +77,8 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
     encodeItems(calls.ownArgs, names),
     templateOf(calls, context),
   ]);
-  const { warnings } = template;
+  const warnings = [...template.warnings];
+  for (const own of packedArgs) if (own.warnings.length > 0) warnings.push(...own.warnings);
   return { template, packedArgs, warnings, waitFor: [...names.waitFor, ...waitFor] };
 }
 

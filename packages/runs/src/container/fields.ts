@@ -1,6 +1,6 @@
 // Flattens values into named fields, in the same way for a run's HDF5 container and its results table.
 import { convert, type NDArray } from "@acme/hdf5";
-import { isList, isPlainObject } from "@acme/runtime/values";
+import { isList, isPlainObject, temporalType } from "@acme/runtime/values";
 import { rawNumber } from "../inputs/call-layout.js";
 import { resultLimits } from "../limits.js";
 
@@ -53,6 +53,7 @@ export function isArrayView(value: unknown): value is Pick<NDArray, "data" | "sh
 /** @returns undefined unless the value is a single number, text, boolean or date */
 export function scalarOf(value: unknown): Scalar | undefined {
   if (value instanceof Date) return value.toJSON() ?? undefined;
+  if (temporalType(value) !== undefined) return String(value);
   const isScalar = ["number", "bigint", "boolean", "string"].includes(typeof value);
   return isScalar ? (value as Scalar) : rawNumber(value);
 }

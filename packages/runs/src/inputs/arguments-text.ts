@@ -1,7 +1,7 @@
 // Formats a call's arguments, of any type and size, as short text for messages and files.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { floatText, isPlainObject, isWholeFloat, temporalType } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
 /** Formats arguments for a message. Shortens them in the middle, because paths usually differ at their ends. */
@@ -54,6 +54,8 @@ function valueText(value: unknown, depth: number, chars: number): string {
     if (typeof value === "string")
       return inspect(shortenMiddle(value, chars), { breakLength: Infinity });
     if (isWholeFloat(value)) return floatText(value);
+    // `inspect` shows only the class of such a value.
+    if (temporalType(value) !== undefined) return String(value);
     if (depth >= 0 && Array.isArray(value)) return listText(value, depth, chars);
     if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth, chars);
     const isInner = Array.isArray(value) || isPlainObject(value);

@@ -12,6 +12,7 @@ export {
   isReference,
   orElse,
   ownedBytes,
+  temporalType,
   totalBytes,
 } from "./objects.js";
 export { exportScriptJob, parseScriptJob, scriptJobVariable } from "./script-job.js";

@@ -13,6 +13,7 @@ import { type Description, type Sendings, sendingsOf } from "./description.js";
 import {
   importedName,
   isByValueModule,
+  knownBinding,
   optionsVersion,
   perWorkerFactory,
   taskChoice,
@@ -50,6 +51,8 @@ export function describeFunction(
     keep([factory]);
     return { kind: "perWorker", factory, key: null };
   }
+  const binding = knownBinding(target);
+  if (binding !== undefined) return keeping({ kind: "bound", self: null, ...binding }, keep);
   const reference = builtinReference(target);
   if (reference !== undefined) return { kind: "builtin", reference };
   const sendings = sendingsOf(target);

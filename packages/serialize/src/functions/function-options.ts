@@ -117,6 +117,24 @@ export function exportsOf(url: string, functions: Readonly<Record<string, object
   for (const [name, fn] of Object.entries(functions)) named.set(fn, { url, name });
 }
 
+const bindings = new WeakMap<
+  object,
+  { readonly target: object; readonly args: readonly unknown[] }
+>();
+
+/** Binds a function's first argument. Unlike the result of `bind`, this can be sent without the inspector. */
+export function withFirstArgument<First, Rest extends unknown[], Result>(
+  target: (first: First, ...rest: Rest) => Result,
+  first: First,
+): (...rest: Rest) => Result {
+  const bound = target.bind(null, first);
+  bindings.set(bound, { target, args: [first] });
+  return bound;
+}
+
+/** Returns what {@link withFirstArgument} has bound. */
+export const knownBinding = (fn: object) => bindings.get(fn);
+
 /** Returns the module and export name recorded by `importFunction` or `exportsOf`. */
 export function importedName(
   target: object,

@@ -109,7 +109,8 @@ function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> 
   const root = encoder.functionNode(fn);
   return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
     writeModules(encoder);
-    return { ...encoder.finish(warnings, root), functions, warnings };
+    const encoded = encoder.finish(warnings, root);
+    return { ...encoded, functions, warnings: [...encoded.warnings] };
   });
 }
 

@@ -350,12 +350,18 @@ function connect(): inspector.Session {
     const { Session } = builtinModule("node:inspector") as typeof inspector;
     opened = new Session();
     opened.connect();
+    // Bun has the module, but evaluates nothing, and answers only later.
+    let isAnswered = false;
+    opened.post("Runtime.evaluate", { expression: "0" }, (error) => {
+      isAnswered = error === null;
+    });
+    if (!isAnswered) throw new Error("the inspector cannot evaluate expressions synchronously");
   } catch (cause) {
     throw new FunctionShipError("NO_INSPECTOR", {
-      what: "functions cannot be examined here: this runtime does not offer node:inspector",
+      what: "functions cannot be examined here: this runtime has no working node:inspector",
       hint:
         "name the function instead: importFunction(new URL('./tasks.js', import.meta.url), " +
-        "'name'); under --permission that is the only way",
+        "'name'); in Bun and under --permission that is the only way",
       cause,
     });
   }

@@ -13,6 +13,7 @@ import {
   tag,
 } from "./document.js";
 import { errorConstructor } from "./object-kinds.js";
+import { temporalValue } from "./temporal.js";
 
 /** Options for decoding a value. */
 export interface DecodeOptions {
@@ -246,6 +247,8 @@ function openReference(decoder: GraphDecoder, [, kind, first, second]: Node): Op
       return { value: Object(decoder.decode(first)) };
     case tag.url:
       return { value: new URL(first as string) };
+    case tag.temporal:
+      return { value: temporalValue(first as string, second, decoder.options.skipsCode === true) };
     case tag.searchParams:
       return { value: new URLSearchParams(first as string) };
     case tag.global:

@@ -86,6 +86,8 @@ export const tag = {
   modules: 31,
   /** [class node, arguments]: a built-in object that is recreated by its constructor. */
   constructed: 32,
+  /** [class name, data]: see temporal.ts. */
+  temporal: 33,
 } as const;
 
 /** A node of a document: any plain msgpack value. */

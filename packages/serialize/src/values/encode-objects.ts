@@ -2,6 +2,7 @@
 // instances. Rejects objects that are tied to this process. Each object becomes a node of the format in
 // document.ts.
 import { types } from "node:util";
+import { temporalType } from "@acme/runtime/values";
 import {
   type BuiltinReference,
   builtinReference,
@@ -29,6 +30,7 @@ import {
   settingsOf,
 } from "./object-kinds.js";
 import { isOrdinaryKey } from "./plain.js";
+import { temporalData } from "./temporal.js";
 
 /** The parts of the encoder that this file uses. */
 export interface ValueWalk {
@@ -39,6 +41,8 @@ export interface ValueWalk {
   child(parent: Container, key: string | number, step: Step, value: unknown, depth: number): void;
   /** A node for a function or class. */
   functionNode(target: object): DocumentNode;
+  /** Warns that the current value is on shared memory, which is copied. */
+  warnOfSharedMemory(): void;
   /** Returns an error that includes the current path. */
   refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError;
 }
@@ -145,7 +149,13 @@ function encodeContent(encoder: ValueWalk, visit: Visit): void {
   else if (value instanceof URL) parent[key] = [mark, tag.url, value.href];
   else if (value instanceof URLSearchParams) {
     parent[key] = [mark, tag.searchParams, value.toString()];
-  } else throw new Error("a native kind without an encoding");
+  } else parent[key] = temporalNode(value);
+}
+
+function temporalNode(value: object): DocumentNode {
+  const type = temporalType(value);
+  if (type === undefined) throw new Error("a native kind without an encoding");
+  return [mark, tag.temporal, type, temporalData(type, value)];
 }
 
 function encodeMap(encoder: ValueWalk, visit: Visit, map: Map<unknown, unknown>): void {
@@ -180,7 +190,7 @@ function encodeSparse(encoder: ValueWalk, visit: Visit, array: readonly unknown[
 }
 
 function encodeArrayBuffer(encoder: ValueWalk, buffer: ArrayBufferLike): DocumentNode {
-  refuseDetached(encoder, buffer);
+  checkMemory(encoder, buffer);
   const node: unknown[] = [mark, tag.arrayBuffer, 0, 0, buffer.byteLength];
   const range = { start: 0, end: buffer.byteLength, itemBytes: 1, node, slot: 2 };
   encoder.buffers.add(buffer, range);
@@ -189,7 +199,7 @@ function encodeArrayBuffer(encoder: ValueWalk, buffer: ArrayBufferLike): Documen
 
 function encodeView(encoder: ValueWalk, view: ArrayBufferView): DocumentNode {
   const { buffer, byteOffset: start, byteLength } = view;
-  refuseDetached(encoder, buffer);
+  checkMemory(encoder, buffer);
   const kind = Buffer.isBuffer(view) ? "Buffer" : viewKind(view);
   const itemBytes = (view as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT ?? 1;
   const node: unknown[] = [mark, tag.view, kind, 0, 0, byteLength / itemBytes];
@@ -197,9 +207,10 @@ function encodeView(encoder: ValueWalk, view: ArrayBufferView): DocumentNode {
   return node;
 }
 
-// Transferred memory looks like an empty buffer; sending that would lose data silently.
-function refuseDetached(encoder: ValueWalk, buffer: ArrayBufferLike): void {
+function checkMemory(encoder: ValueWalk, buffer: ArrayBufferLike): void {
+  if (types.isSharedArrayBuffer(buffer)) encoder.warnOfSharedMemory();
   if (buffer.byteLength > 0) return;
+  // Transferred memory looks like an empty buffer; sending that would lose data silently.
   try {
     new Uint8Array(buffer);
   } catch {
@@ -318,7 +329,7 @@ const dataBases: ReadonlySet<unknown> = new Set([
 ]);
 
 function isDataBase(kind: BuiltinReference): boolean {
-  return dataBases.has(ownBuiltin(kind));
+  return dataBases.has(ownBuiltin(kind)) || kind.path[0] === "Temporal";
 }
 
 function* constructorsOf(value: object): Generator<{ readonly name: string }> {

@@ -49,7 +49,7 @@ export interface EncodedValue {
   readonly frames: readonly Uint8Array[];
   /** Keys of remote values (futures) met inside, in order, possibly repeated. */
   readonly refs: readonly string[];
-  /** Warnings about the functions in the value. */
+  /** Warnings about the value and the functions in it. */
   readonly warnings: readonly FunctionWarning[];
 }
 
@@ -73,6 +73,7 @@ export class GraphEncoder implements ValueWalk {
   readonly #deferred: Deferred[] = [];
   readonly #holder: Container = {};
   #path: Step[] = [];
+  #sharedMemory: FunctionWarning | undefined;
 
   constructor(options: WalkOptions = {}) {
     this.#options = options;
@@ -96,7 +97,8 @@ export class GraphEncoder implements ValueWalk {
     const frames: Uint8Array[] = [new Uint8Array()];
     const segments = this.buffers.layOut(frames);
     frames[0] = packGraph({ root, table: this.#table, functions: this.#functions, segments });
-    return { frames, refs: this.refs, warnings };
+    const own = this.#sharedMemory;
+    return { frames, refs: this.refs, warnings: own ? [...warnings, own] : warnings };
   }
 
   /** The table entries of all functions that were filled. */
@@ -184,6 +186,16 @@ export class GraphEncoder implements ValueWalk {
     const said = typeof advice === "string" ? { given: advice, returned: advice } : advice;
     const hint = isResult ? said.returned : said.given;
     return new FunctionShipError(code, { what, hint, path: describePath(this.#path) });
+  }
+
+  warnOfSharedMemory(): void {
+    if (this.#sharedMemory !== undefined) return;
+    // Leave out keys and indices, so that the calls of a map cause one warning between them.
+    const variable = describePath(this.#path).findLast((step) => step.startsWith("captured "));
+    const message =
+      `${variable ? `the ${variable}` : "an argument"} holds a SharedArrayBuffer, which is copied, ` +
+      "not shared: what a call writes to it is seen by no one else, so return what it computes instead";
+    this.#sharedMemory = { code: "SHARED_MEMORY", message, location: undefined };
   }
 
   #tooManyFunctions(): FunctionShipError {

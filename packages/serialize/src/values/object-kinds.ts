@@ -3,7 +3,9 @@
 import { EventEmitter } from "node:events";
 import { Duplex, Readable } from "node:stream";
 import { types } from "node:util";
+import { temporalType } from "@acme/runtime/values";
 import { isNativeText } from "../inspect/builtins.js";
+import { temporalClass } from "./temporal.js";
 
 /** An object's built-in base type and its additional properties. */
 export interface NativeBase {
@@ -62,7 +64,13 @@ export function nativeBase(value: object): NativeBase | undefined {
   if (types.isBoxedPrimitive(value)) {
     return withEntries(Object(value.valueOf()).constructor.prototype, value, isIndexOrLength);
   }
-  return bufferBase(value) ?? urlBase(value);
+  return bufferBase(value) ?? urlBase(value) ?? temporalBase(value);
+}
+
+function temporalBase(value: object): NativeBase | undefined {
+  const type = temporalType(value);
+  const kind = type === undefined ? undefined : temporalClass(type);
+  return kind && withEntries(kind.prototype, value);
 }
 
 // Named properties of buffers are not looked for: listing the keys of a large typed array costs

@@ -35,6 +35,7 @@ import {
   isPromise,
   type Snapshot,
   type StoredModules,
+  withFirstArgument,
 } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
@@ -183,8 +184,8 @@ export async function taskOfMap(
   };
   const task =
     folder === undefined
-      ? returnResults.bind(null, { ...job, layout, returns: output !== "none" })
-      : writeResults.bind(null, { ...job, ...folder.job });
+      ? withFirstArgument(returnResults, { ...job, layout, returns: output !== "none" })
+      : withFirstArgument(writeResults, { ...job, ...folder.job });
   // Workers use this name in warnings, errors and logs.
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
   const { shared, snapshot } = inputs;
