@@ -7,10 +7,11 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 import numpy as np
 
-from acme_js import AcmeError, open_run
+from acme_js import AcmeError, ParallelMap, open_run
 from acme_js._node import acme_command
 
 SCRIPT = """
@@ -83,6 +84,14 @@ class Runs(unittest.TestCase):
         self.assertEqual(len(os.listdir(objects)), 4)
         self.assertEqual(acme("results", "out", "--tidy").returncode, 0)
         self.assertEqual(sorted(one.suffix for one in objects.iterdir()), [".bin", ".zip"])
+
+    def test_a_map_that_cannot_write_its_pickles_releases_the_run(self):
+        pmap = ParallelMap(lambda x: x, [1], output_dir="out", local=True, n_workers=1)
+        pmap.compute()
+        with mock.patch("acme_js._archive.Archive.write", side_effect=OSError("disk full")):
+            self.assertRaisesRegex(OSError, "disk full", pmap.compute)
+        tidied = acme("results", "out", "--tidy")
+        self.assertEqual(tidied.returncode, 0, tidied.stderr)
 
     def test_what_the_kernel_has_and_workers_lack_is_named(self):
         write(

@@ -31,6 +31,12 @@ describe("packing calls", () => {
     expect(await call(packed, 1)).toBe(12);
   });
 
+  test("the warnings of a call's own arguments are passed on", async () => {
+    const ownArgs = [[1], [new Int32Array(new SharedArrayBuffer(4))]];
+    const packed = await packCalls({ fn: add, ownArgs, shared: [] }, { name: refuseRemote });
+    expect(packed.warnings.map(({ code }) => code)).toEqual(["SHARED_MEMORY"]);
+  });
+
   test("nested and shared futures are replaced by keys once those are known", async () => {
     let known = false;
     let attempts = 0;
