@@ -39,11 +39,12 @@ def scheduler_command() -> list[str]:
 
 def _refuse_old_dask() -> None:
     """Fails before anything starts, since each worker would report its rejection at length."""
-    release = re.match(r"(\d+)\.(\d+)", dask.__version__)
+    version: str = getattr(dask, "__version__", "")
+    release = re.match(r"(\d+)\.(\d+)", version)
     if release and (int(release[1]), int(release[2])) < OLDEST_DASK:
         oldest = ".".join(map(str, OLDEST_DASK))
         raise SchedulerError(
             f"acme's scheduler needs Dask {oldest} or newer, and this Python has "
-            f'{dask.__version__}: run {sys.executable} -m pip install "distributed>={oldest}"',
+            f'{version}: run {sys.executable} -m pip install "distributed>={oldest}"',
             "DASK_TOO_OLD",
         )
