@@ -67,7 +67,8 @@ declare const Temporal: Record<string, unknown> | undefined;
 
 /** Returns the Temporal class of a value, such as `"PlainDate"`. Undefined for any other value. */
 export function temporalType(value: unknown): string | undefined {
-  if (typeof Temporal === "undefined" || typeof value !== "object" || value === null) return undefined;
+  if (typeof Temporal === "undefined" || typeof value !== "object" || value === null)
+    return undefined;
   const type = /^\[object Temporal\.(\w+)\]$/.exec(Object.prototype.toString.call(value))?.[1];
   const kind = type && Temporal[type];
   return typeof kind === "function" && value instanceof kind ? type : undefined;
