@@ -27,7 +27,7 @@ export async function claimIdle(
 }
 
 /** @throws RunDetachedError if a detached run is in progress and has no owner */
-export async function refuseDetached(paths: RunPaths): Promise<void> {
+async function refuseDetached(paths: RunPaths): Promise<void> {
   const submission = submissionIn(paths);
   const status = submission && (await statusOf(submission));
   if (status === undefined || hasEnded(status)) return;
