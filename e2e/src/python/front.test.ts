@@ -34,11 +34,12 @@ it("gives calls the kernel's packages, and finds Node", { timeout: 300_000 }, (c
   ),
 );
 
-it("continues a run of 0.3.0", { timeout: 300_000 }, (context) => {
+it("continues runs of 0.3.0 and 0.4.0", { timeout: 300_000 }, (context) => {
   let python = pythonFor(context);
   try {
-    // The run holds bytecode of that release.
-    python = install("migration", ["cloudpickle", "numpy"], interpreterOfRelease("3.11")).python;
+    // The runs hold bytecode of that Python, and fingerprints of objects of these versions.
+    const packages = ["cloudpickle", "numpy", "mpmath==1.4.1", "networkx==3.6.1"];
+    python = install("migration", packages, interpreterOfRelease("3.11")).python;
   } catch (error) {
     skipWithReason(context, "Python 3.11 cannot be installed here", error);
   }

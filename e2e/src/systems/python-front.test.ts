@@ -17,12 +17,12 @@ const newest = newestMinorVersion();
 const releases = Array.from({ length: newest - oldest + 1 }, (_, at) => `3.${newest - at}`);
 const packages = ["cloudpickle", "numpy", "pandas"];
 
-function modulesFor(release: string): string[] {
+function modules(): string[] {
   return (
     readdirSync(join(repositoryRoot, "python/tests/front"))
       .flatMap((file) => /^(test_\w+)\.py$/.exec(file)?.[1] ?? [])
-      // The stored runs of earlier versions hold bytecode of Python 3.11.
-      .filter((name) => name !== "test_migration" || release === "3.11")
+      // The stored runs of earlier versions hold bytecode of Python 3.11, with which CI tests them.
+      .filter((name) => name !== "test_migration")
       // The other class of that file watches idle Node processes for minutes; `python-here` runs it.
       .map((name) => (name === "test_warm" ? "test_warm.Warm" : name))
   );
@@ -30,7 +30,7 @@ function modulesFor(release: string): string[] {
 
 it.for(releases)("the front's tests pass on Python %s", { timeout }, (release) => {
   const { python } = install("front", packages, interpreterOfRelease(release));
-  return expectFrontTests(python, ...modulesFor(release));
+  return expectFrontTests(python, ...modules());
 });
 
 it("names the variables that DuckDB, statsmodels and Brian2 miss", { timeout }, () => {

@@ -5,8 +5,16 @@
 export interface PickledFunction {
   /** The format version of the archive and fingerprints. Absent in data from version 0.3.0. */
   readonly format?: number | undefined;
-  /** Present if version 0.3.0 started the run. `isSameCode` is true if the function is unchanged. */
-  readonly migration?: { readonly isSameCode: boolean } | undefined;
+  /**
+   * Present if an earlier release started the run. `format` is that release's; 0.3.0 has 1 or none.
+   * `isSameCode` is true if the function is unchanged since.
+   */
+  readonly migration?: { readonly isSameCode: boolean; readonly format?: number } | undefined;
+  /**
+   * For such a run, the class of an object whose state formats 1 and 2 compared only in part. The key is a
+   * name in `parts` or an argument's fingerprint.
+   */
+  readonly extended?: Readonly<Record<string, string>> | undefined;
   /** Fingerprints of the function and of all that it captures, by name. They alone identify its code. */
   readonly parts: Readonly<Record<string, string>>;
   /**
@@ -70,8 +78,8 @@ export interface PickledMap {
   /** Whether one of several arguments was spread without a marker. The map then prints how it has spread them. */
   readonly isGuessed?: boolean;
   /**
-   * The fingerprints and references (by argument) in the format of version 0.3.0, if that version started
-   * the run.
+   * The fingerprints and references (by argument) in the format of the earlier release that started the
+   * run, if one did.
    */
   readonly former?: {
     readonly parts?: PickledFunction["parts"];

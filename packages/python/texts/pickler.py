@@ -7,6 +7,7 @@ cloudpickle, and differs from it where a call could tell:
 - A class keeps its slots and the order of its members, and its metaclass does not run again.
 - Enums keep their aliases and the attributes of their members.
 - A wrapper that a library has made uses that library's globals, not a copy of them.
+- Molecules keep their properties, and subclasses of arrays and data frames their attributes.
 
 Reading such a pickle needs only cloudpickle.
 """
@@ -29,7 +30,7 @@ from typing import Any
 
 from cloudpickle import cloudpickle
 
-from . import definitions
+from . import definitions, lost_state
 
 
 class Call:
@@ -250,6 +251,12 @@ def _reduce_instance(value: Any) -> Any:
         accessors = Call(property.__init__, value, value.fget, value.fset, value.fdel)
         attributes = Call(helper("set_state"), value, vars(value))
         return with_steps(property.__new__, (kind,), [accessors, attributes])
+    if lost_state.is_molecule(value):
+        return lost_state.reduce_molecule(value)
+    if lost := lost_state.attributes(value):
+        make, args, state = value.__reduce_ex__(5)[:3]
+        restore = Call(kind.__setstate__, value, state)
+        return with_steps(make, args, [restore, Call(dict.update, Call(vars, value), lost)])
     has_new = isinstance(kind.__new__, types.FunctionType)
     if not (has_new or hasattr(kind, "__getattr__") or issubclass(kind, (dict, BaseException))):
         return NotImplemented

@@ -7,6 +7,7 @@ that library.
 from __future__ import annotations
 
 import contextlib
+import functools
 import sys
 import warnings
 from collections.abc import Callable
@@ -21,6 +22,8 @@ class Library(NamedTuple):
     apply: Callable[[Any, Values], object]
     #: Whether a setting can affect results, and so is part of the function's fingerprint.
     counts: Callable[[str], bool]
+    #: The first format of ``acme_js`` whose calls got these settings.
+    since: int = 2
 
 
 def _changed(values: Values, defaults: Values) -> Values:
@@ -114,6 +117,85 @@ def _apply_logging(logging: Any, values: Values) -> None:
     logging.lastResort.setLevel(logging.NOTSET)
 
 
+#: JAX's settings that affect numbers, with their defaults. Those of platforms and devices are not
+#: among them, since a login node has other hardware than a worker.
+_JAX_DEFAULTS = {
+    "jax_enable_x64": False,
+    "jax_explicit_x64_dtypes": 1,
+    "jax_default_dtype_bits": "64",
+    "jax_default_matmul_precision": None,
+    "jax_allow_f16_reductions": True,
+    "jax_numpy_dtype_promotion": "standard",
+    "jax_numpy_rank_promotion": "allow",
+    "jax_default_prng_impl": "threefry2x32",
+    "jax_enable_custom_prng": False,
+    "jax_legacy_prng_key": "allow",
+    "jax_random_seed_offset": 0,
+    "jax_high_dynamic_range_gumbel": False,
+    "jax_softmax_custom_jvp": False,
+    "jax_debug_nans": False,
+    "jax_debug_infs": False,
+    "jax_disable_jit": False,
+}
+
+
+def _read_jax(jax: Any) -> Values:
+    defaults = {**_JAX_DEFAULTS, "jax_threefry_partitionable": jax.__version_info__ >= (0, 5)}
+    values = {name: one for name, one in jax.config.values.items() if name in defaults}
+    # Later versions have turned some texts into enums.
+    plain = {name: getattr(one, "value", one) for name, one in values.items()}
+    return {name: values[name] for name in _changed(plain, defaults)}
+
+
+def _apply_jax(jax: Any, values: Values) -> None:
+    for name, value in values.items():
+        jax.config.update(name, value)
+
+
+#: Setting `dps` sets `prec`.
+_MPMATH_DEFAULTS = {"mp.prec": 53, "mp.rounding": "n", "mp.trap_complex": False, "iv.prec": 53}
+_MPMATH_STYLE = {"mp.pretty": False, "iv.pretty": False}
+
+
+def _read_mpmath(mpmath: Any) -> Values:
+    defaults = {**_MPMATH_DEFAULTS, **_MPMATH_STYLE}
+    values = {name: getattr(*_mpmath_place(mpmath, name), one) for name, one in defaults.items()}
+    return _changed(values, defaults)
+
+
+def _apply_mpmath(mpmath: Any, values: Values) -> None:
+    for name, value in values.items():
+        setattr(*_mpmath_place(mpmath, name), value)
+
+
+def _mpmath_place(mpmath: Any, name: str) -> tuple[Any, str]:
+    context, _, attribute = name.partition(".")
+    return getattr(mpmath, context), attribute
+
+
+def _read_xarray(xarray: Any) -> Values:
+    return _changed(dict(xarray.get_options()), _xarray_defaults())
+
+
+@functools.cache
+def _xarray_defaults() -> Values:
+    """Runs a new copy of the module, since ``set_options`` overwrites the defaults."""
+    import importlib.util
+
+    spec: Any = sys.modules["xarray.core.options"].__spec__
+    module = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module.OPTIONS
+
+
+def _apply_xarray(xarray: Any, values: Values) -> None:
+    # Setting a deprecated option warns.
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        xarray.set_options(**values)
+
+
+_XARRAY_STYLE = ("display_", "cmap_", "facetgrid_", "warn_", "file_cache_")
 _PANDAS_STYLE = ("display.", "styler.", "plotting.")
 _SKLEARN_STYLE = ("display", "print_changed_only")
 
@@ -130,6 +212,11 @@ LIBRARIES = {
         lambda torch: _changed({"dtype": torch.get_default_dtype()}, {"dtype": torch.float32}),
         lambda torch, values: torch.set_default_dtype(values["dtype"]),
         lambda _: True,
+    ),
+    "jax": Library(_read_jax, _apply_jax, lambda _: True, since=3),
+    "mpmath": Library(_read_mpmath, _apply_mpmath, lambda name: name not in _MPMATH_STYLE, since=3),
+    "xarray": Library(
+        _read_xarray, _apply_xarray, lambda name: not name.startswith(_XARRAY_STYLE), since=3
     ),
     "decimal": Library(_read_decimal, _apply_decimal, lambda _: True),
     "matplotlib": Library(

@@ -21,7 +21,7 @@ from typing import IO, Any
 
 import numpy
 
-from acme_js import _arrays, _libraries
+from acme_js import _arrays, _reducers
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
 from acme_js._programs import pickler, program
@@ -225,7 +225,7 @@ class _Layer(pickler.Pickler):
         if home := self._archive.found.users_modules.home_of(value):
             state = value.__reduce_ex__(5)[2]
             return getattr, home, state, None, None, pickler.helper("set_state")
-        return _libraries.reduce(value) or super().reducer_override(value)
+        return _reducers.reduce(value) or super().reducer_override(value)
 
 
 def _cells(filenames: list[str]) -> dict[str, str]:

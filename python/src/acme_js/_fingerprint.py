@@ -6,7 +6,7 @@ Hashing a pickle would not work: its bytes depend on comments, cell names and th
   or through other functions. Each argument has a single fingerprint.
 - Identity matters where a call can observe it. In ``[row, row]`` the second entry is marked as an
   object that was seen before, and so is an argument that is also a variable of the function.
-- ``_libraries.py`` defines what to ignore in the objects of well-known libraries.
+- ``_libraries.py`` and ``_caches.py`` define what to ignore in well-known libraries' objects.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from typing import Any
 import cloudpickle
 import numpy
 
-from acme_js import _arrays, _bytecode, _libraries
+from acme_js import _arrays, _bytecode, _caches, _libraries
 from acme_js._modules import UsersModules
 from acme_js._programs import definitions
 
@@ -54,15 +54,23 @@ class Fingerprint:
     digest: str
     #: A stable label for each object whose identity matters, by the object's id.
     marks: dict[int, str]
+    #: The class of an object in it whose state format 2 compared only in part.
+    extended: str | None
 
 
 class Fingerprints:
     """Computes fingerprints, and records the modules, names and sizes found along the way.
 
-    It keeps all visited values alive, so use a new instance for each map.
+    It keeps all visited values alive, so use a new instance for each map. Without
+    ``empties_caches``, the caches that format 2 did not know count as state.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, empties_caches: bool = True) -> None:
+        self.empties_caches = empties_caches
+        self.has_emptied_caches = False
+        #: The class of an object whose state format 2 compared only in part, for each code part or
+        #: argument digest that has one.
+        self.extended: dict[str, str] = {}
         self.users_modules = UsersModules()
         #: The modules that workers must import, and the source files of code pickled by value.
         self.modules: set[str] = set()
@@ -101,6 +109,7 @@ class Fingerprints:
             notes = sorted(map(self.notes_of, self.definitions.values()))
             parts["a docstring or type hint"] = _joined(notes)
         self.details.update(self.code.details)
+        self.extended.update(self.code.extended)
         return parts
 
     def of(self, name: str, value: Any, others: Sequence[Fingerprint] = ()) -> Fingerprint:
@@ -109,14 +118,17 @@ class Fingerprints:
         digest = _joined(["argument", walk.named(name, value)])
         if walk.details:
             self.details[digest] = {**walk.details[name], "": type(value).__name__}
-        return Fingerprint(digest, walk.marks)
+        if walk.extended:
+            self.extended[digest] = walk.extended[name]
+        return Fingerprint(digest, walk.marks, walk.extended.get(name))
 
     def of_definition(self, value: Any) -> Fingerprint:
         """Fingerprints a function or class together with everything that it uses."""
         if id(value) not in self._definitions:
             walk = _Walk(self, collections.deque())
             parts = sorted(walk.parts({getattr(value, "__name__", ""): value}).items())
-            self._definitions[id(value)] = Fingerprint(_joined(map(str, parts)), walk.marks)
+            digest, extended = _joined(map(str, parts)), min(walk.extended.values(), default=None)
+            self._definitions[id(value)] = Fingerprint(digest, walk.marks, extended)
         return self._definitions[id(value)]
 
     def packages(self, initializer: Any) -> list[str]:
@@ -185,6 +197,7 @@ class _Walk:
         self._twins: dict[str, dict[int, int]] = {}
         self.marks: dict[int, str] = {}
         self.details: dict[str, dict[str, str]] = {}
+        self.extended: dict[str, str] = {}
         self._name = ""
         self._path: list[str] = []
         #: How many of the enclosing objects are sets, and how many are library objects.
@@ -313,6 +326,8 @@ class _Walk:
         if self._pending is None:
             whole = found.of_definition(value)
             self._outer.append(whole.marks)
+            if whole.extended:
+                self.extended.setdefault(self._name, whole.extended)
             self._twins.setdefault(likeness, dict(found.code._twins.get(likeness, {})))
             pieces = [whole.digest, found.notes_of(value)]
         else:
@@ -363,18 +378,35 @@ class _Walk:
         elif home := _libraries.home_of(value):
             self._found.imported[id(value)] = value
             yield "?", home
-        elif (state := _libraries.whole_state(value)) is not None:
-            yield "?", kind
-            yield from _attributes(state)
         else:
-            if kind.__name__ in ("Generator", "RandomState", "Random"):
-                self._found.generators.add(self._name)
-            if home := self._found.users_modules.home_of(value):
-                self._found.restored.add(f"{home[0].__name__}.{home[1]}")
-                yield "?", home
-            reducer = cloudpickle.Pickler.dispatch_table.get(kind)
-            reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)
-            yield from _reduced_fields(value, reduced)
+            yield from self._state(value)
+
+    def _state(self, value: Any) -> Iterator[Field]:
+        state, replaces_pickle = _libraries.whole_state(value)
+        further = _libraries.further_state(value)
+        if further or (state is not None and not replaces_pickle):
+            self.extended.setdefault(self._name, type(value).__name__)
+        if state is not None:
+            yield "?", type(value)
+            yield from _attributes(state)
+        if not replaces_pickle:
+            yield from self._pickled(value)
+        yield from _attributes(further)
+
+    def _pickled(self, value: Any) -> Iterator[Field]:
+        kind: Any = type(value)
+        if kind.__name__ in ("Generator", "RandomState", "Random"):
+            self._found.generators.add(self._name)
+        if home := self._found.users_modules.home_of(value):
+            self._found.restored.add(f"{home[0].__name__}.{home[1]}")
+            yield "?", home
+        reducer = cloudpickle.Pickler.dispatch_table.get(kind)
+        reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)
+        emptied = _caches.emptied(value, reduced) if self._found.empties_caches else reduced
+        self._found.has_emptied_caches |= emptied is not reduced
+        if isinstance(value, (set, frozenset)) and len(reduced[1]) > 1:
+            self.extended.setdefault(self._name, kind.__name__)
+        yield from _reduced_fields(value, emptied)
 
 
 def has_identity(value: Any) -> bool:
@@ -397,16 +429,17 @@ def _reduced_fields(value: Any, reduced: Any) -> Iterator[Field]:
     if isinstance(reduced, str):
         yield "?", (getattr(value, "__module__", None), reduced)
         return
-    make, args, state, items, entries = (*reduced, None, None, None)[:5]
+    padded: Any = (*reduced, None, None, None)
+    make, args, state, items, entries = padded[:5]
     if isinstance(value, (set, frozenset)) and make is type(value):
-        args = set(value)
+        args = (set(value), args) if len(args) > 1 else set(value)
     yield "?", (make, args, list(items or ()))
     yield from _entries(dict(entries)) if entries else ()
     has_slots = make is vars(copyreg)["__newobj__"] and not hasattr(type(value), "__setstate__")
     if has_slots and type(state) is tuple:
         state = {**(state[0] or {}), **state[1]}
     if type(state) is dict and all(type(name) is str for name in state):
-        yield from _attributes(_libraries.without_caches(value, state))
+        yield from _attributes(_caches.without_caches(value, state))
     elif state is not None:
         yield "?", state
 

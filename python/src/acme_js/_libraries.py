@@ -1,23 +1,30 @@
-"""Fingerprinting rules for objects of well-known libraries whose pickled state is unstable.
+"""Fingerprinting rules that replace the pickled state of well-known libraries' objects.
 
-That state may hold caches, counters, addresses and random ids, which would make an unchanged object
-look changed. A rule may omit only what cannot affect a result, since a stale result is worse than a
-recomputation. Classes are named as ``package.Class``, so that the libraries need not be imported.
+That state may hold addresses, random ids or a memory layout, which would make an unchanged object
+look changed. A stale result is worse than a recomputation, so:
+
+- A rule may omit only what cannot affect a result.
+- A rule is enough only for the exact classes that it lists. Any other subclass is hashed by its
+  pickle too: the rule for pandas' arrays knows nothing of the coordinate system of GeoPandas' one.
+- What ``state`` returns is frozen, since stored runs depend on it. Corrections go into
+  ``_FURTHER``, which is empty for objects whose fingerprint was right.
+
+``python/tests/beside_loop/test_state.py`` checks the rules against the libraries' pickles.
 """
 
 from __future__ import annotations
 
 import functools
-import operator
 import os
 import sys
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
+import cloudpickle
 import numpy
 
 from acme_js._modules import portable_path
-from acme_js._programs import definitions, pickler, program
+from acme_js._programs import definitions, lost_state, program
 
 #: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
 #: larger one that is still on disk is compared by its file and selection.
@@ -25,48 +32,41 @@ LAZY_BYTES = 2**26
 
 State = dict[str, Any]
 
-#: The attributes to leave out of a pickled state, also for subclasses.
-_CACHES = {
-    "numpy.vectorize": {"_ufunc"},
-    "scipy._spbase": {"_has_canonical_format", "_has_sorted_indices", "has_canonical_format"},
-    "scipy._QhullUser": {
-        "_transform",
-        "_vertex_to_simplex",
-        "_vertex_neighbor_vertices",
-        "_vertices",
-    },
-    # This generator is unused: samples come from the generator of `_dist`.
-    "scipy.matrix_t_frozen": {"_random_state"},
-    "scipy.UnivariateDistribution": {"_support_cache", "_method_cache", "_constant_cache"},
-    "sklearn.MultiLabelBinarizer": {"_cached_dict"},
-    "sklearn._VectorizerMixin": {"_stop_words_id"},
-    "pandas.ExtensionDtype": {"_cache"},
-    "pandas.PandasObject": {"_cache"},
-    "pandas.BaseWindow": {"_cache"},
-    "pandas.BaseGrouper": {"_cache"},
-    "pandas.Grouping": {"_cache"},
-    "xarray.Dataset": {"_cache", "_close"},
-    "xarray.DataArray": {"_cache", "_close"},
-    "matplotlib.CallbackRegistry": {"_cid_gen"},
-    "matplotlib.Colormap": {"_isinit", "_lut"},
-    "networkx.Graph": {"adj", "succ", "pred", "nodes", "edges", "degree", "in_edges", "out_edges"},
-    "joblib.MemorizedFunc": {"func_id", "_func_code_info", "__annotations__"},
-}
+class Rule(NamedTuple):
+    #: Returns what to hash instead of the pickle, or None if the rule does not fit this object.
+    state: Callable[[Any], State | None]
+    #: The subclasses whose whole state it covers too.
+    subclasses: tuple[str, ...] = ()
+    #: Tests any other subclass.
+    covers: Callable[[type], bool] = lambda _: False
 
 
-def without_caches(value: Any, state: State) -> State:
-    caches = {name for one in _ancestry(value) for name in _CACHES.get(one, ())}
-    kept = {name: one for name, one in state.items() if name not in caches}
-    for name in _ancestry(value):
-        if name in _CORRECTIONS:
-            kept.update(_CORRECTIONS[name](value))
-    return kept
+def ancestry(kind: type) -> tuple[str, ...]:
+    """Names a class and its bases as ``package.Class``, so that no library has to be imported."""
+    return tuple(f"{lost_state.library_of(one)}.{one.__name__}" for one in kind.__mro__)
 
 
-def whole_state(value: Any) -> State | None:
-    """Returns the state to hash instead of an object's pickle, or None if it has no rule."""
-    rule = next((_RULES[one] for one in _ancestry(value) if one in _RULES), None)
-    return rule(value) if rule else None
+def whole_state(value: Any) -> tuple[State | None, bool]:
+    """Returns the state that a rule gives, if there is one, and whether it replaces the pickle."""
+    kind = type(value)
+    names = ancestry(kind)
+    name = next((one for one in names if one in _RULES), None)
+    if name is None:
+        return None, False
+    rule = _RULES[name]
+    is_covered = names[0] in (name, *rule.subclasses) or rule.covers(kind)
+    state = rule.state(value)
+    has_reducer = kind in cloudpickle.Pickler.dispatch_table
+    return state, state is not None and is_covered and not has_reducer
+
+
+def further_state(value: Any) -> State:
+    """Returns what a call gets of an object beyond its rule or its own pickle."""
+    further = lost_state.attributes(value)
+    for name in ancestry(type(value)):
+        if name in _FURTHER:
+            further.update(_FURTHER[name](value))
+    return further
 
 
 def home_of(value: Any) -> tuple[Any, str] | None:
@@ -74,7 +74,7 @@ def home_of(value: Any) -> tuple[Any, str] | None:
     if type(value) is object:
         return _markers(len(sys.modules)).get(id(value))
     # SciPy's distributions are compared by identity, as in `distribution is stats.norm`.
-    if "scipy.rv_generic" in _ancestry(value) and definitions.home_of(value.random_state):
+    if "scipy.rv_generic" in ancestry(type(value)) and definitions.home_of(value.random_state):
         stats, name = sys.modules["scipy.stats"], value.name
         return (stats, name) if vars(stats).get(name) is value else None
     return None
@@ -109,12 +109,6 @@ def class_members(members: State) -> State:
     return members
 
 
-def _ancestry(value: Any) -> list[str]:
-    return [
-        f"{str(one.__module__).partition('.')[0]}.{one.__name__}" for one in type(value).__mro__
-    ]
-
-
 def _numpy_masked(array: Any) -> State:
     """Reads the fill value from a view, since its default is set on first access."""
     mask = numpy.ma.getmaskarray(array)
@@ -125,20 +119,6 @@ def _scipy_tree(tree: Any) -> State:
     """Drops fields 5 and 6 of each node: child pointers, which duplicate the child indices."""
     nodes, *others = tree.__getstate__()
     return {"?": (numpy.delete(nodes.view("i8").reshape(tree.size, -1), [5, 6], axis=1), *others)}
-
-
-def _scipy_spline(spline: Any) -> State:
-    """Drops the uninitialized ends of FITPACK's arrays."""
-    knots, coefficients, degree = spline._eval_args
-    used = (knots, coefficients[: len(knots) - degree - 1], degree)
-    return {"_data": (*spline._data[:8], spline._data[10]), "_eval_args": used}
-
-
-def _matplotlib_colors(colormap: Any) -> State:
-    """Builds the lookup table, which is created on first use and may have been edited."""
-    copy = colormap.copy()
-    copy(0.0)
-    return {"_lut": copy._lut}
 
 
 def _sklearn_tree(tree: Any) -> State:
@@ -170,7 +150,11 @@ def _pandas_index(index: Any) -> State:
     state = {"names": tuple(index.names), "freq": getattr(index, "freq", None)}
     if hasattr(index, "levels"):
         return {**state, "levels": tuple(index.levels), "codes": tuple(index.codes)}
-    return {**state, "values": _pandas_values(index)}
+    values = _pandas_values(index)
+    if getattr(values, "_freq", None) is not None:
+        # The index has stated its frequency.
+        values = values._with_freq(None)
+    return {**state, "values": values}
 
 
 def _pandas_values(values: Any) -> Any:
@@ -184,6 +168,69 @@ def _pandas_array(array: Any) -> State:
     if hasattr(array, "_ndarray"):
         return {"dtype": array.dtype, "?": array._ndarray}
     return {"dtype": array.dtype, "?": array.tolist()}
+
+
+def _pandas_attributes(array: Any) -> State:
+    return {k: one for k, one in getattr(array, "__dict__", {}).items() if not k.startswith("_")}
+
+
+def _pandas_frequency(array: Any) -> State:
+    return {} if getattr(array, "_freq", None) is None else {"freq": array._freq}
+
+
+def _pandas_sparse(array: Any) -> State:
+    """Returns the stored positions, unless the values determine them."""
+    usual = sys.modules["pandas"].arrays.SparseArray(array.to_dense(), dtype=array.dtype)
+    return {} if usual.sp_index.equals(array.sp_index) else {"sp_index": array.sp_index}
+
+
+def _pandas_dictionary(array: Any) -> State:
+    """Returns the categories of an Arrow dictionary, unless they are the values in order."""
+    categories = [one.dictionary for one in array.__arrow_array__().chunks if _has_categories(one)]
+    listed = [one.to_pylist() for one in categories]
+    usual = listed and list(dict.fromkeys(array.dropna().tolist()))
+    return {} if all(one == usual for one in listed) else {"dictionary": listed}
+
+
+def _has_categories(chunk: Any) -> bool:
+    return type(chunk).__name__ == "DictionaryArray"
+
+
+def _numba_types(jitted: Any) -> State:
+    """Returns the declared types, and any option that a later version may pickle."""
+    usual = {"locals": {}, "can_compile": True, "sigs": [], "impl_kind": "direct"}
+    state = jitted._reduce_states()
+    names = [name for name in state if name not in ("uuid", "py_func", "targetoptions")]
+    return {name: state[name] for name in names if name not in usual or state[name] != usual[name]}
+
+
+def _rdkit_properties(molecule: Any) -> State:
+    rdchem = sys.modules["rdkit.Chem.rdchem"]
+    everything = rdchem.PropertyPickleOptions.AllProps
+    conformers = list(molecule.GetConformers())
+    exact = [one.GetPositions() for one in conformers]
+    state: State = {}
+    if any((one != one.astype("f4")).any() for one in exact):
+        state["positions"] = exact
+    if rdchem.GetDefaultPickleProperties() & everything == everything:
+        return state
+    holders = [molecule, *molecule.GetAtoms(), *molecule.GetBonds(), *conformers]
+    properties = [
+        (at, name, _rdkit_property(holder, name))
+        for at, holder in enumerate(holders)
+        for name in holder.GetPropNames(True, True)
+        if not name.startswith(_RDKIT_DERIVED)
+    ]
+    return {**state, "properties": properties} if properties else state
+
+
+def _rdkit_property(holder: Any, name: str) -> Any:
+    """Returns a property as text and with its type, since either form may lose something."""
+    return holder.GetProp(name), holder.GetProp(name, autoConvert=True)
+
+
+def _mpmath_precision(context: Any) -> State:
+    return {} if context.prec == 53 else {"prec": context.prec}
 
 
 def _xarray_variable(variable: Any) -> State:
@@ -203,6 +250,11 @@ def _xarray_file(manager: Any) -> State:
 def _pydantic_model(model: Any) -> State:
     state = model.__getstate__()
     return {**state.pop("__dict__", {}), **state}
+
+
+def _is_pickled_by_state(kind: type) -> bool:
+    methods = ("__reduce__", "__reduce_ex__", "__getnewargs__", "__getnewargs_ex__")
+    return all(getattr(kind, name, None) is getattr(object, name, None) for name in methods)
 
 
 def _torch_tensor(tensor: Any) -> State | None:
@@ -253,6 +305,14 @@ def _linked_files(opened: Any, seen: set[Any]) -> Iterator[str]:
             yield from _linked_files(member, seen)
 
 
+def h5py_attributes(opened: Any) -> State:
+    """Returns the attributes that a subclass of h5py's classes has added."""
+    base = next(one for one in type(opened).__mro__ if lost_state.library_of(one) == "h5py")
+    if base is type(opened):
+        return {}
+    return lost_state.added_attributes(opened, base, vars(base(opened.id)))
+
+
 def h5py_path(opened: Any) -> str:
     if not opened:
         raise ValueError("its HDF5 file is closed")
@@ -267,54 +327,62 @@ def h5py_path(opened: Any) -> str:
     return portable_path(file.filename)
 
 
-_RULES: dict[str, Callable[[Any], State | None]] = {
-    "numpy.MaskedConstant": lambda _: {},
-    "numpy.MaskedArray": _numpy_masked,
-    "scipy.cKDTree": _scipy_tree,
-    "sklearn.BinaryTree64": _sklearn_tree,
-    "sklearn.BinaryTree32": _sklearn_tree,
-    "pandas.DataFrame": _pandas_frame,
-    "pandas.Series": _pandas_series,
-    "pandas.Index": _pandas_index,
-    "pandas.ExtensionArray": _pandas_array,
-    "xarray.Variable": _xarray_variable,
-    "xarray.CachingFileManager": _xarray_file,
-    "xarray.SerializableLock": lambda _: {},
-    "pydantic.BaseModel": _pydantic_model,
-    "torch.Tensor": _torch_tensor,
-    "h5py.HLObject": _h5py_object,
-    "numba.Dispatcher": lambda jitted: {"py_func": jitted.py_func, "?": jitted.targetoptions},
+_PANDAS_INDEXES = (
+    *("pandas.RangeIndex", "pandas.MultiIndex", "pandas.CategoricalIndex", "pandas.IntervalIndex"),
+    *("pandas.DatetimeIndex", "pandas.TimedeltaIndex", "pandas.PeriodIndex", "xarray.CFTimeIndex"),
+    # Those of pandas 1.
+    *("pandas.Int64Index", "pandas.UInt64Index", "pandas.Float64Index"),
+)
+_PANDAS_ARRAYS = (
+    *("pandas.IntegerArray", "pandas.FloatingArray", "pandas.BooleanArray", "pandas.SparseArray"),
+    *("pandas.DatetimeArray", "pandas.TimedeltaArray", "pandas.PeriodArray", "pandas.Categorical"),
+    *("pandas.IntervalArray", "pandas.NumpyExtensionArray", "pandas.PandasArray"),
+    *("pandas.StringArray", "pandas.StringArrayNumpySemantics", "pandas.ArrowExtensionArray"),
+    *("pandas.ArrowStringArray", "pandas.ArrowStringArrayNumpySemantics"),
+)
+
+_RULES = {
+    "numpy.MaskedConstant": Rule(lambda _: {}),
+    "numpy.MaskedArray": Rule(_numpy_masked),
+    "scipy.cKDTree": Rule(_scipy_tree, ("scipy.KDTree",)),
+    "sklearn.BinaryTree64": Rule(
+        _sklearn_tree,
+        ("sklearn.KDTree", "sklearn.BallTree", "sklearn.KDTree64", "sklearn.BallTree64"),
+    ),
+    "sklearn.BinaryTree32": Rule(_sklearn_tree, ("sklearn.KDTree32", "sklearn.BallTree32")),
+    "pandas.DataFrame": Rule(_pandas_frame),
+    "pandas.Series": Rule(_pandas_series),
+    "pandas.Index": Rule(_pandas_index, _PANDAS_INDEXES),
+    "pandas.ExtensionArray": Rule(_pandas_array, _PANDAS_ARRAYS),
+    "xarray.Variable": Rule(_xarray_variable, ("xarray.IndexVariable",)),
+    "xarray.CachingFileManager": Rule(_xarray_file),
+    "xarray.SerializableLock": Rule(lambda _: {}),
+    # This rule reads a subclass's own `__getstate__`, and only gives names to the entries.
+    "pydantic.BaseModel": Rule(_pydantic_model, covers=_is_pickled_by_state),
+    "torch.Tensor": Rule(_torch_tensor, ("torch.Parameter",)),
+    # These objects have no pickle of their own: see `_reducers.py`.
+    "h5py.HLObject": Rule(_h5py_object, covers=lambda _: True),
+    "numba.Dispatcher": Rule(
+        lambda jitted: {"py_func": jitted.py_func, "?": jitted.targetoptions},
+        ("numba.CPUDispatcher", "numba.CUDADispatcher"),
+    ),
 }
 
-#: Replacements for unstable attributes of a pickled state, such as those filled in on first use.
-_CORRECTIONS: dict[str, Callable[[Any], State]] = {
-    "scipy.UnivariateSpline": _scipy_spline,
-    "matplotlib.Colormap": _matplotlib_colors,
-    "xarray.Dataset": lambda data: {"_attrs": data.attrs, "_encoding": data.encoding},
-    # `cls_ref` contains the address of the class.
-    "pydantic.Decorator": lambda _: {"cls_ref": None},
+#: State that a rule or a library's own pickle leaves out, also for subclasses.
+_FURTHER: dict[str, Callable[[Any], State]] = {
+    "pandas.ExtensionArray": _pandas_attributes,
+    "pandas.TimelikeOps": _pandas_frequency,
+    "pandas.SparseArray": _pandas_sparse,
+    "pandas.ArrowExtensionArray": _pandas_dictionary,
+    "numba.Dispatcher": _numba_types,
+    "rdkit.Mol": _rdkit_properties,
+    "mpmath.StandardBaseContext": _mpmath_precision,
+    "h5py.HLObject": h5py_attributes,
 }
 
-
-def reduce(value: Any) -> Any:
-    """Pickles an object whose own pickle is missing or incomplete; None for other values."""
-    ancestry = _ancestry(value)
-    if "h5py.HLObject" in ancestry:
-        opening = sys.modules["h5py"].File, (h5py_path(value), "r")
-        if "h5py.File" in ancestry:
-            return opening
-        return operator.getitem, (pickler.Call(opening[0], *opening[1]), value.name)
-    if home := home_of(value):
-        return getattr, home
-    if "scipy.poisson_binom_gen" in ancestry:
-        # SciPy replaces these methods on the instance, and its pickle loses them.
-        methods = {k: one for k, one in vars(value).items() if k.startswith("_parse_args")}
-        steps = [pickler.Call(type(value).__setstate__, value, value.__getstate__())]
-        steps += [pickler.Call(setattr, value, *one) for one in methods.items()]
-        return pickler.with_steps(object.__new__, (type(value),), steps)
-    if "numpy.vectorize" in ancestry:
-        return object.__new__, (type(value),), {**vars(value), "_ufunc": {}}
-    if "torch.Tensor" in ancestry and value.is_leaf and value.grad is not None:
-        gradient = pickler.Call(setattr, value, "grad", value.grad)
-        return pickler.with_steps(*value.__reduce_ex__(5), [gradient])
-    return None
+#: How the properties begin that RDKit derives from a molecule's structure, and then remembers.
+_RDKIT_DERIVED = (
+    *("__computedProps", "numArom", "_StereochemDone", "_ringStereo", "_ChiralityPossible"),
+    *("_CIPCode", "_CIPRank", "_chiralAtomRank", "_smilesAtomOutput", "_smilesBondOutput"),
+    *("_crippen", "_labute", "_tpsa", "_connectivity"),
+)

@@ -23,4 +23,5 @@ def program(name: str) -> Any:
 
 
 definitions = program("definitions")
+lost_state = program("lost_state")
 pickler = program("pickler")

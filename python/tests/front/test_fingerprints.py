@@ -1,16 +1,20 @@
 """Fingerprints stay the same in another process and cell, and change with all that a call sees."""
 
+import copyreg
 import json
 import os
+import pickle
 import subprocess
 import sys
 import threading
 import unittest
+from unittest import mock
 
 import numpy as np
 import pandas as pd
 
 from acme_js._fingerprint import Fingerprints
+from acme_js._programs import pickler
 
 CELL = """
 import dataclasses, enum, functools, re
@@ -167,3 +171,49 @@ class Values(unittest.TestCase):
         signal = np.arange(20)
         values = [windows(signal), windows(signal)[::-1], windows(signal + 1), windows(signal).T]
         self.assertEqual(len(set(map(of, values))), len(values))
+
+
+class Gained(np.ndarray):
+    def __array_finalize__(self, parent):
+        self.gain = getattr(parent, "gain", 1)
+
+
+class Integers(pd.arrays.IntegerArray):
+    pass
+
+
+class Trials(pd.DataFrame):
+    _gain = 1
+
+
+class Signal(np.ma.MaskedArray):
+    def __reduce__(self):
+        return Signal, ([self._gain],)
+
+
+class Subclasses(unittest.TestCase):
+    def test_state_that_a_subclass_adds_counts(self):
+        makers = {
+            "gain": lambda: np.zeros(2).view(Gained),
+            "_gain": lambda: Integers(np.array([1]), np.array([False])),
+        }
+        others = [lambda: Trials({"a": [1]}), lambda: Signal([1.0])]
+        for name, make in [*makers.items(), *(("_gain", one) for one in others)]:
+            first, same, other = values = make(), make(), make()
+            for value, gain in zip(values, (2, 2, 3), strict=True):
+                object.__setattr__(value, name, gain)
+            self.assertEqual(of(first), of(same), type(first))
+            self.assertNotEqual(of(first), of(other), type(first))
+
+    def test_attributes_that_a_pickle_would_lose_are_sent(self):
+        array, frame = np.zeros(2).view(Gained), Trials({"a": [1]})
+        array.gain, array.lock, frame._gain = 5, threading.Lock(), 7
+        hard = np.ma.array([1], hard_mask=True)
+        array, frame, hard = pickle.loads(pickler.dumps([array, frame, hard]))
+        self.assertEqual([array.gain, frame._gain, frame.a[0], hard.hardmask], [5, 7, 1, True])
+
+    def test_a_registered_reducer_counts(self):
+        series = pd.Series([1])
+        before = of(series)
+        with mock.patch.dict(copyreg.dispatch_table, {pd.Series: lambda _: (int, (1,))}):
+            self.assertNotEqual(of(series), before)

@@ -12,7 +12,7 @@ export function placedFunction(facts: PythonFacts, cwd: string) {
   const path = sourceFile(target);
   if (target.type === "source" && target.source.pickled !== undefined) {
     // Omit the details, which are only used in error messages and may be large.
-    const { details: _, ...pickled } = target.source.pickled;
+    const { details: _, extended: __, ...pickled } = target.source.pickled;
     return { ...target.source, pickled };
   }
   if (target.type === "module" || path === undefined) return namedIn(facts);

@@ -63,8 +63,8 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const changes = [...blocking, ...edited(files.sourced)];
   const last = accepted.at(-1);
   const former = code.formerParts && hashOf(code.formerHash as string, request);
-  const again = accepted.findLast(
-    ({ sha256, alias }) => sha256 === hash || alias === hash || sha256 === former,
+  const again = accepted.findLast(({ sha256, alias = sha256 }) =>
+    [sha256, alias].some((one) => one === hash || one === former),
   );
   const version = (changes.length === 0 ? last : again)?.sha256 ?? hash;
   const isSame = version === last?.sha256;

@@ -17,13 +17,15 @@ import { sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
-import { changedArgument, type PickledPair } from "./pickled-changes.js";
+import { changedArgument, type PickledPair, partlyCompared } from "./pickled-changes.js";
 import { formerMapOf } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
   /** Phrases that describe the differences. Empty if the calls and their order are the same. */
   readonly differences: readonly string[];
+  /** Why inputs that the user may not have changed count as new. */
+  readonly warnings: readonly string[];
   /** Whether the stored inputs must be replaced. */
   readonly isRevised: boolean;
 }
@@ -62,6 +64,7 @@ export async function compareInputs(
       keys,
       firstChanged: undefined,
       differences: [],
+      warnings: [],
       isRevised: false,
     };
   }
@@ -84,9 +87,9 @@ export async function compareInputs(
   const matched = matchCalls(earlier, keys, former && (await callKeys(former)));
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
   if (differences.length > 0 && before) {
-    // Python values are identified by references, whose format changed after version 0.3.0. Compare them in
+    // Python values are identified by references, whose format differs between releases. Compare them in
     // the format that the stored run uses.
-    const now = pickled?.before.format === undefined ? (former ?? inputs) : inputs;
+    const now = pickled?.before.format === pickled?.now.format ? inputs : (former ?? inputs);
     const changes = await sharedChanges(before, now, pickled);
     if (changes.length === 0)
       changes.push(...replacedInput({ before, now, storedRun, pickled }, matched));
@@ -95,7 +98,27 @@ export async function compareInputs(
   const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
   // Labels can change even if the calls do not, for example when a data frame gets a new index.
   const isRevised = differences.length > 0 || hasOtherKeys || inputs.layout.isLabelled === true;
-  return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };
+  const warnings = partlyComparedInputs(inputs, matched, pickled);
+  return { ...matched, keys: needsKeys ? keys : undefined, differences, warnings, isRevised };
+}
+
+const referencesOf = (inputs: Inputs, at: number) =>
+  callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
+
+/** Explains the first added call that cannot be matched with the calls of an earlier release. */
+function partlyComparedInputs(
+  inputs: Inputs,
+  { ids = [], added, dropped }: MatchedCalls,
+  pickled: PickledPair | undefined,
+): string[] {
+  if (pickled?.now.extended === undefined || dropped.length === 0) return [];
+  for (const [at, id] of ids.entries()) {
+    const texts = Object.entries(added.has(id) ? referencesOf(inputs, at) : {}).flatMap(
+      ([name, reference]) => partlyCompared(name, reference.slice(1), pickled) ?? [],
+    );
+    if (texts.length > 0) return texts;
+  }
+  return [];
 }
 
 /** @param counts - describes the old and new number of calls, if they differ */
@@ -122,8 +145,6 @@ function replacedInput(
   const newAt = ids.findIndex((id) => added.has(id));
   const oldAt = [...range(before.count)].find((at) => taskIdAt(storedRun.calls, at) === dropped[0]);
   if (pickled === undefined || newAt < 0 || oldAt === undefined) return [];
-  const referencesOf = (inputs: Inputs, at: number) =>
-    callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
   const was = referencesOf(before, oldAt);
   return Object.entries(referencesOf(now, newAt)).flatMap(([name, is]) => {
     const text = changedArgument(name, [was[name] ?? is, is], pickled);

@@ -21,8 +21,28 @@ export function changedParts({ before, now }: PickledPair): string[] {
     // Settings are always reported.
     const isVariable = !name.includes(" ");
     if (isVariable && !(Object.hasOwn(was, name) && Object.hasOwn(is, name))) return [];
-    return changeText(name, before.details?.[name], now.details?.[name]);
+    return (
+      partlyCompared(name, name, { before, now }) ??
+      changeText(name, before.details?.[name], now.details?.[name])
+    );
   });
+}
+
+/**
+ * Explains a value that looks changed because the stored fingerprint ignored some of its state. Returns
+ * undefined for any other value.
+ *
+ * @param key - the name of a part, or an argument's fingerprint
+ */
+export function partlyCompared(
+  name: string,
+  key: string,
+  { before, now }: PickledPair,
+): string | undefined {
+  const kinds = before.format === now.format ? {} : (now.extended ?? {});
+  if (!Object.hasOwn(kinds, key)) return undefined;
+  const release = before.format === undefined ? "0.3.0" : "0.4.0";
+  return `acme ${release} ignored part of the state of the ${kinds[key]} in ${name}, so results may be stale`;
 }
 
 /**
@@ -54,7 +74,7 @@ export function changedArgument(
   if (typeBefore && typeNow && typeBefore !== typeNow) {
     return `${name} changed its type from ${typeBefore} to ${typeNow}`;
   }
-  return changeText(name, before, now);
+  return (pair && partlyCompared(name, is.slice(1), pair)) ?? changeText(name, before, now);
 }
 
 function changeText(name: string, before: Details, now: Details): string {

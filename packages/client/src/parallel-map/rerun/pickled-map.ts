@@ -1,5 +1,5 @@
 // Builds the function of a map that Python has pickled. Also keeps the map's description in the format of
-// version 0.3.0, which is needed to recognize runs of that version.
+// an earlier release, which is needed to recognize the runs of that release.
 import type { PickledMap } from "@acme/protocol";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { searchedByKernel } from "../../python/interpreter.js";
@@ -8,7 +8,7 @@ import type { Inputs } from "../inputs/inputs.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 
 interface FormerMap {
-  /** The code's fingerprints, or undefined if version 0.3.0 could not have run this code. */
+  /** The code's fingerprints, or undefined if that release could not have run this code. */
   readonly parts: Readonly<Record<string, string>> | undefined;
   readonly inputs: Inputs;
 }
@@ -30,5 +30,5 @@ export function pickledFunction(map: PickledMap): AnyFunction {
   return fn;
 }
 
-/** Returns the map in the format of version 0.3.0, or undefined if its run was not started by that version. */
+/** Returns the map in the format of the earlier release that started its run, or undefined if none did. */
 export const formerMapOf = (fn: AnyFunction): FormerMap | undefined => formerMaps.get(fn);

@@ -41,7 +41,7 @@ export interface PlanReport {
 export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
   const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
   const habits = pending.length === 0 ? [] : batchHabitWarnings(map, compared.codeFiles);
-  const warnings = [...compared.plan.warnings, ...habits];
+  const warnings = [...compared.calls.warnings, ...compared.plan.warnings, ...habits];
   const watched = watchedBy(map, compared);
   const notWatched = notWatchedBy(map, compared, run);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
@@ -65,7 +65,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
     lines: [counts, checked, unchecked],
     inUpdate: isUnchanged
       ? { shown: [counts, unchecked], details: [checked] }
-      : { shown: [counts], details: [checked, unchecked] },
+      : { shown: [counts, ...compared.calls.warnings], details: [checked, unchecked] },
   };
 }
 

@@ -32,7 +32,7 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
-import { changedParts } from "./pickled-changes.js";
+import { changedParts, partlyCompared } from "./pickled-changes.js";
 import { formerMapOf } from "./pickled-map.js";
 
 type Frames = readonly Uint8Array[];
@@ -44,7 +44,7 @@ export interface Code {
   /** The hash that an earlier version of acme has recorded for the same code. */
   readonly formerHash?: string | undefined;
   readonly frames: Frames;
-  /** For a pickled Python function, its fingerprints in the format of version 0.3.0. */
+  /** For a pickled Python function, its fingerprints in the format of the release that started its run. */
   readonly formerParts?: PickledFunction["parts"] | undefined;
 }
 
@@ -194,7 +194,11 @@ async function pickledChanges(stored: Code, code: Code): Promise<string[] | unde
   const now = pickledIn(await dataIn(code.frames));
   if (before === undefined || now === undefined) return undefined;
   if (before.format === now.format) return changedParts({ before, now });
-  return code.formerParts ? changedParts({ before, now: { ...now, parts: code.formerParts } }) : [];
+  if (code.formerParts) return changedParts({ before, now: { ...now, parts: code.formerParts } });
+  // The parts cannot be compared, but those that the earlier format cannot express are the likely cause.
+  return Object.keys(now.parts).flatMap(
+    (name) => partlyCompared(name, name, { before, now }) ?? [],
+  );
 }
 
 /** Whether the run stores module sources. Runs of earlier releases and runs on Dask's workers do not. */

@@ -1,0 +1,98 @@
+"""Fingerprints a whole map: its code, the settings of libraries, and each call's arguments."""
+
+from __future__ import annotations
+
+import math
+import types
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import numpy
+
+from acme_js import _bytecode
+from acme_js._arguments import Calls
+from acme_js._fingerprint import Fingerprint, Fingerprints
+from acme_js._programs import program
+
+#: Longer strings are pickled instead of being written as literals.
+LITERAL_CHARS = 200
+
+#: The settings that differ from the defaults, by library and name.
+Settings = dict[str, dict[str, Any]]
+
+
+class MapDefinition(NamedTuple):
+    function: Callable[..., Any]
+    name: str
+    calls: Calls
+    #: A function or None, and its arguments.
+    initializer: tuple[Any, Any]
+
+
+class MapFingerprints:
+    def __init__(self, definition: MapDefinition, found: Fingerprints) -> None:
+        self.definition, self.found = definition, found
+        roots = {definition.name: definition.function, **self._initializer_roots()}
+        self.code_parts = found.parts(roots)
+        #: For each parameter, the literal or the fingerprint of each of its values.
+        self.references: dict[str, list[str]] = {k: [] for k in sorted(definition.calls.columns)}
+        shared = self._refer_to_shared()
+        #: The names of the variables and shared arguments that hold a random generator.
+        self.shared_generators = set(found.generators)
+        self._refer_to_own(shared)
+
+    def setting_parts(self, settings: Settings) -> dict[str, str]:
+        return {
+            f"the setting {key} of {name}": self.found.of(key, value).digest
+            for name, values in settings.items()
+            for key, value in values.items()
+            if program("settings").LIBRARIES[name].counts(key)
+        }
+
+    def _initializer_roots(self) -> dict[str, Any]:
+        initializer, args = self.definition.initializer
+        if isinstance(initializer, types.FunctionType):
+            # Do not send the globals that the initializer sets, such as an open connection.
+            names = _bytecode.assigned_first(initializer.__code__)
+            self.found.initialized.update((id(initializer.__globals__), name) for name in names)
+        return {} if initializer is None else {"the initializer": initializer, "initargs": args}
+
+    def _refer_to_shared(self) -> list[Fingerprint]:
+        shared: list[Fingerprint] = []
+        for name, column in sorted(self.definition.calls.columns.items()):
+            if column.is_shared:
+                reference = _literal(column.values[0])
+                if reference is None:
+                    shared.append(self.found.of(name, column.values[0], shared))
+                self.references[name].append(reference or f"#{shared[-1].digest}")
+        return shared
+
+    def _refer_to_own(self, shared: list[Fingerprint]) -> None:
+        columns = sorted(self.definition.calls.columns.items())
+        own = {name: column.values for name, column in columns if not column.is_shared}
+        known: dict[int, Fingerprint] = {}
+        for row in zip(*own.values(), strict=True):
+            earlier: list[Fingerprint] = []
+            for name, value in zip(own, row, strict=True):
+                reference = _literal(value)
+                if reference is None:
+                    if id(value) not in known:
+                        known[id(value)] = self.found.of(name, value, shared)
+                    alone = known[id(value)]
+                    # Arguments may share objects, as an optimizer shares its model's parameters.
+                    linked = [x for x in earlier if not x.marks.keys().isdisjoint(alone.marks)]
+                    earlier.append(self.found.of(name, value, shared + linked) if linked else alone)
+                self.references[name].append(reference or f"#{earlier[-1].digest}")
+
+
+def _literal(value: Any) -> str | None:
+    """Returns a simple value's inline reference, or None if the value needs a pickle."""
+    kind = type(value)
+    if kind in (type(None), bool) or (kind is float and math.isfinite(value)):
+        return f"={value!r}"
+    is_short = kind is str and len(value) <= LITERAL_CHARS
+    if is_short or (kind is int and value.bit_length() <= 64):
+        return f"={value!a}"
+    if isinstance(value, (numpy.number, numpy.bool_)) and kind is value.dtype.type:
+        return f"~{value.dtype.str} {value.tobytes().hex()}"
+    return None
