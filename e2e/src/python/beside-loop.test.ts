@@ -2,7 +2,7 @@
 import { it } from "vitest";
 import { installShared } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
-import { expectLoopCase } from "./loop-cases.js";
+import { expectLoopCase, expectStateCase } from "./loop-cases.js";
 
 const sample = ["family_scipy_sparse", "python_function_identity"];
 
@@ -14,4 +14,5 @@ it.for(sample)("%s", { timeout: 600_000 }, async (name, context) => {
     skipWithReason(context, "ipykernel and SciPy cannot be installed here", error);
   }
   await expectLoopCase(python, name);
+  if (name.startsWith("family_")) await expectStateCase(python, name);
 });

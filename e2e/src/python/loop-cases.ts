@@ -18,8 +18,15 @@ export const loopCases = (): string[] => [
   ...namesIn("notebooks"),
 ];
 
-export async function expectLoopCase(python: string, name: string): Promise<void> {
-  const words = ["-m", "unittest", `test_loop.BesideLoop.test_${name}`];
+export const expectLoopCase = (python: string, name: string): Promise<void> =>
+  expectTest(python, `test_loop.BesideLoop.test_${name}`);
+
+/** Changes each entry of the pickled state of a family's objects, and expects another fingerprint. */
+export const expectStateCase = (python: string, name: string): Promise<void> =>
+  expectTest(python, `test_state.State.test_${name}`);
+
+async function expectTest(python: string, test: string): Promise<void> {
+  const words = ["-m", "unittest", test];
   const { exitCode, stderr } = await execa(python, words, { cwd, reject: false });
   expect(exitCode, stderr).toBe(0);
 }

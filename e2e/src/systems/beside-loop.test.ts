@@ -1,9 +1,18 @@
 // All notebooks and families of library objects whose maps must behave as loops do.
 import { it } from "vitest";
 import { installShared } from "../harness/python-environments.js";
-import { expectLoopCase, loopCases } from "../python/loop-cases.js";
+import { expectLoopCase, expectStateCase, loopCases } from "../python/loop-cases.js";
 
 // The first case also installs PyTorch.
-it.for(loopCases())("%s", { timeout: 1_800_000 }, (name) =>
-  expectLoopCase(installShared("loop").python, name),
+const timeout = 1_800_000;
+
+const pythonFor = (name: string): string =>
+  installShared(name.includes("anndata") ? "loop-anndata" : "loop").python;
+
+it.for(loopCases())("%s", { timeout }, (name) => expectLoopCase(pythonFor(name), name));
+
+const families = loopCases().filter((name) => name.startsWith("family_"));
+
+it.for(families)("notices each change in the state of %s", { timeout }, (name) =>
+  expectStateCase(pythonFor(name), name),
 );

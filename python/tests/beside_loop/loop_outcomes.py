@@ -66,6 +66,9 @@ def outcome_of(call: Callable[[], Any]) -> Outcome:
 
 
 def in_fork(call: Callable[[], Any]) -> Outcome:
+    if "jax" in sys.modules:
+        # It would deadlock in a forked process. Its arrays are immutable, so no copy is needed.
+        return outcome_of(call)
     reader, writer = os.pipe()
     pid = os.fork()
     if pid == 0:
