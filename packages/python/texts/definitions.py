@@ -300,10 +300,10 @@ def _reduce_lazy_import(value: Any) -> Any:
 def _reduce_forward_reference(value: Any) -> Any:
     """Omits the globals that a ``ForwardRef`` has from Python 3.14 on: they are the whole notebook.
 
-    Without them, it is evaluated in the module of the class or function that owns it. A quoted hint
-    has no globals, and is left as it is, since stored runs have its fingerprint.
+    Without them, it is evaluated in the module of the class or function that owns it. Caches are
+    omitted too, except where stored runs have them: 3.14 compiles a quoted hint as it creates it.
     """
-    if value.__globals__ is None:
+    if value.__globals__ is None and sys.version_info < (3, 15):
         return None
     make, args, (_, slots), *_ = value.__reduce_ex__(5)
     slots = {name: None if name in _FORWARD_CONTEXT else one for name, one in slots.items()}

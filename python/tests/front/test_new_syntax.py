@@ -56,6 +56,7 @@ class Python314(Cells):
         )
         self.assert_like_loop(1)
 
+    @unittest.skipIf(sys.version_info >= (3, 15), "later versions fill its caches on first use")
     def test_a_quoted_hint_is_fingerprinted_by_its_whole_state_as_in_stored_runs(self) -> None:
         self.cell("import typing", "[quoted] = typing.List['Node'].__args__")
         self.assertIsNone(definitions.reduce_machinery(self.main.quoted))
