@@ -44,7 +44,9 @@ OWN_FILES = (
 
 
 def serve(wire: Any) -> None:
-    faulthandler.enable()
+    # Python 3.14 adds a C stack, which would push the user's lines out of a crash's last output.
+    options: dict[str, Any] = {"c_stack": False} if sys.version_info >= (3, 14) else {}
+    faulthandler.enable(**options)
     ending = Ending()
     calls = Calls(ending, wire.answers.fileno())
     answers = Answers(wire, calls, ending)
