@@ -114,6 +114,12 @@ def _is_from(library: str, function: Any) -> bool:
     return str(getattr(function, "__module__", "")).partition(".")[0] == library
 
 
+def _numpy_fill_value(array: Any, state: Any) -> Any:
+    """States the default of a masked array's subclass, which is set on first access."""
+    is_numpys = type(state) is tuple and len(state) == 7 and state[6] is array._fill_value
+    return (*state[:6], array.view().fill_value) if is_numpys else state
+
+
 def _astropy_derived(value: Any, state: State) -> State:
     """Drops the cached properties of units and cosmologies, which are immutable."""
     members: State = {name: getattr(type(value), name, None) for name in state}
@@ -227,6 +233,7 @@ _RDKIT_DESCRIPTORS = (
 
 #: Each function applies to subclasses too.
 _EMPTIED: dict[str, Callable[[Any, Reduced], Reduced]] = {
+    "numpy.MaskedArray": _in_state(_numpy_fill_value),
     "astropy.UnitBase": _in_state(_astropy_derived),
     "astropy.Cosmology": _in_state(_astropy_derived),
     "astropy.Quantity": _in_state(lambda one, state: (state[0], _astropy_info(one, state[1]))),

@@ -229,6 +229,13 @@ def _rdkit_property(holder: Any, name: str) -> Any:
     return holder.GetProp(name), holder.GetProp(name, autoConvert=True)
 
 
+def _networkx_attributes(graph: Any) -> State:
+    """Returns the user's own attributes that have the name of a cached view."""
+    views = ("adj", "succ", "pred", "nodes", "edges", "degree", "in_edges", "out_edges")
+    named = {k: one for k, one in vars(graph).items() if k in (*views, "in_degree", "out_degree")}
+    return {k: one for k, one in named.items() if lost_state.library_of(type(one)) != "networkx"}
+
+
 def _mpmath_precision(context: Any) -> State:
     return {} if context.prec == 53 else {"prec": context.prec}
 
@@ -240,6 +247,19 @@ def _xarray_variable(variable: Any) -> State:
         data = variable[...].values
     names = ("dims", "attrs", "encoding")
     return {**{name: getattr(variable, name) for name in names}, "data": data}
+
+
+def _xarray_accessors(data: Any) -> State:
+    """Returns what was set in accessors, which xarray keeps in ``_cache``, as rioxarray's CRS."""
+    state = {}
+    for name, accessor in sorted(getattr(data, "_cache", {}).items()):
+        unused = getattr(type(accessor)(data), "__dict__", {})
+        for key, one in getattr(accessor, "__dict__", {}).items():
+            is_simple = type(one) in definitions.PLAIN or (type(one) in (list, dict) and not one)
+            is_equal = is_simple and type(unused.get(key)) is type(one) and unused.get(key) == one
+            if not is_equal and one is not unused.get(key):
+                state[f"{name}.{key}"] = one
+    return state
 
 
 def _xarray_file(manager: Any) -> State:
@@ -275,6 +295,7 @@ def _torch_tensor(tensor: Any) -> State | None:
 
 def _h5py_object(opened: Any) -> State:
     """Identifies an object by file and name. Each call reopens the file, which tracks changes."""
+    opened = _h5py_plain(opened)
     path = h5py_path(opened)
     # Include versions of the files that workers do not track: linked, temporary and cached files.
     unwatched = set(_linked_files(opened, set()))
@@ -305,12 +326,16 @@ def _linked_files(opened: Any, seen: set[Any]) -> Iterator[str]:
             yield from _linked_files(member, seen)
 
 
+def _h5py_plain(opened: Any) -> Any:
+    """Returns the same object of the file without a subclass, which may override any method."""
+    base = next(one for one in type(opened).__mro__ if lost_state.library_of(one) == "h5py")
+    return opened if base is type(opened) or not opened else base(opened.id)
+
+
 def h5py_attributes(opened: Any) -> State:
     """Returns the attributes that a subclass of h5py's classes has added."""
-    base = next(one for one in type(opened).__mro__ if lost_state.library_of(one) == "h5py")
-    if base is type(opened):
-        return {}
-    return lost_state.added_attributes(opened, base, vars(base(opened.id)))
+    plain = _h5py_plain(opened)
+    return {} if plain is opened else lost_state.added_attributes(opened, type(plain), vars(plain))
 
 
 def h5py_path(opened: Any) -> str:
@@ -368,12 +393,15 @@ _RULES = {
     ),
 }
 
-#: State that a rule or a library's own pickle leaves out, also for subclasses.
+#: State that a rule, a list of caches or a library's own pickle leaves out, also for subclasses.
 _FURTHER: dict[str, Callable[[Any], State]] = {
     "pandas.ExtensionArray": _pandas_attributes,
     "pandas.TimelikeOps": _pandas_frequency,
     "pandas.SparseArray": _pandas_sparse,
     "pandas.ArrowExtensionArray": _pandas_dictionary,
+    "xarray.Dataset": _xarray_accessors,
+    "xarray.DataArray": _xarray_accessors,
+    "networkx.Graph": _networkx_attributes,
     "numba.Dispatcher": _numba_types,
     "rdkit.Mol": _rdkit_properties,
     "mpmath.StandardBaseContext": _mpmath_precision,

@@ -15,7 +15,8 @@ import subprocess
 import sys
 import unittest
 import warnings
-from functools import partial
+from copy import deepcopy
+from functools import cache, partial
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -40,6 +41,8 @@ IGNORED = {
     "pandas.NDFrame": r"\._typ$",
     # The step between a block's columns, which means nothing for a single column.
     "builtins.slice": r"\(\)\[2\]",
+    # A series has one block, which holds all of its values.
+    "pandas.SingleBlockManager": r".*\.mgr_locs$",
     # The array's values have the same type.
     "pandas.DatetimeLikeArrayMixin": r"\[0\]$",
     "pandas.NDArrayBacked": r"\[2\]\._cache\b",
@@ -69,8 +72,15 @@ def is_listed(link):
     return link.keys[-1] == "__doc__"
 
 
+@cache
+def unused_fingerprints():
+    """Made once, because it examines every loaded module."""
+    return Fingerprints()
+
+
 def fingerprint(value):
-    return Fingerprints().of("value", value).digest
+    found = unused_fingerprints()
+    return deepcopy(found, {id(found.users_modules): found.users_modules}).of("x", value).digest
 
 
 def unnoticed(root, tried):

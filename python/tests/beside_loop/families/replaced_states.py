@@ -16,7 +16,17 @@ class Trial(pydantic.BaseModel):
     _note: str = "first"
 
 
+@xr.register_dataset_accessor("place")
+class Place:
+    def __init__(self, dataset):
+        self.zone = None
+
+
 def build_all(step):
+    graph = nx.Graph()
+    graph.degree = step
+    located = xr.Dataset()
+    located.place.zone = step
     values = np.array([0.0, 1.0, 2.0]) + step
     weights = torch.nn.Parameter(torch.tensor(values))
     weights.sum().backward()
@@ -29,6 +39,8 @@ def build_all(step):
         "KDTree": spatial.KDTree(values[:, None]),
         "DataArray": xr.DataArray(values, {"x": [1, 2, 3]}, "x", attrs={"unit": "m"}),
         "Dataset": xr.Dataset({"height": ("x", values)}, {"x": [*"abc"]}),
+        "state of an accessor": located,
+        "attribute named like a cache": graph,
         "Tensor": torch.tensor(values),
         "Parameter": weights,
         "sparse tensor": torch.tensor(values).to_sparse(),
@@ -42,6 +54,10 @@ def build_all(step):
 
 
 def evaluate(one):
+    if type(one) is nx.Graph:
+        return one.degree
+    if isinstance(one, xr.Dataset) and not one:
+        return one._cache["place"].zone
     if isinstance(one, spatial.KDTree):
         return one.query([0.25])[0]
     if isinstance(one, nx.DiGraph):

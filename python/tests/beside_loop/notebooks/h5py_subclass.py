@@ -9,7 +9,8 @@ class Recording(h5py.File):
         self.gain = gain
 
     def __getitem__(self, name):
-        return super().__getitem__(name)[:] * self.gain
+        found = super().__getitem__(name)
+        return found[:] * self.gain if isinstance(found, h5py.Dataset) else found
 
 
 # %% first kernel
