@@ -195,6 +195,16 @@ def _apply_xarray(xarray: Any, values: Values) -> None:
         xarray.set_options(**values)
 
 
+def _read_cvxpy(_: Any) -> Values:
+    """CVXPY identifies variables by number, so a call must not reuse the kernel's numbers."""
+    return {"next id": sys.modules["cvxpy.lin_ops.lin_utils"].ID_COUNTER.count}
+
+
+def _apply_cvxpy(_: Any, values: Values) -> None:
+    counter = sys.modules["cvxpy.lin_ops.lin_utils"].ID_COUNTER
+    counter.count = max(counter.count, values["next id"])
+
+
 _XARRAY_STYLE = ("display_", "cmap_", "facetgrid_", "warn_", "file_cache_")
 _PANDAS_STYLE = ("display.", "styler.", "plotting.")
 _SKLEARN_STYLE = ("display", "print_changed_only")
@@ -218,6 +228,7 @@ LIBRARIES = {
     "xarray": Library(
         _read_xarray, _apply_xarray, lambda name: not name.startswith(_XARRAY_STYLE), since=3
     ),
+    "cvxpy": Library(_read_cvxpy, _apply_cvxpy, lambda _: False, since=3),
     "decimal": Library(_read_decimal, _apply_decimal, lambda _: True),
     "matplotlib": Library(
         _read_matplotlib,

@@ -220,6 +220,13 @@ def _torch_storage(storage: Any, _: Reduced) -> Reduced:
     return type(storage), (getattr(storage, "dtype", None), str(untyped.device), data)
 
 
+def _lmfit_symbols(parameters: Any, state: State) -> State:
+    """Sorts the symbols, which come in the order of a set, and drops the values of constraints."""
+    derived = [name for name, one in parameters.items() if one.expr]
+    symbols = _without(state["unique_symbols"], *derived)
+    return {**state, "unique_symbols": dict(sorted(symbols.items()))}
+
+
 def _mpmath_global(value: Any, reduced: Reduced) -> Reduced:
     home = mpmath_home(value)
     return (getattr, home) if home else reduced
@@ -259,6 +266,9 @@ _EMPTIED: dict[str, Callable[[Any, Reduced], Reduced]] = {
     "torch.TypedStorage": _torch_storage,
     "torch.UntypedStorage": _torch_storage,
     "rdkit.Mol": _in_state(lambda _, state: (_without(state[0], *_RDKIT_DESCRIPTORS), *state[1:])),
+    "lmfit.Parameters": _in_state(_lmfit_symbols),
+    # Each simulation sets these anew from `params`.
+    "control.NonlinearIOSystem": _dropping("_current_params"),
     "networkx.Graph": _dropping("in_degree", "out_degree"),
     "mpmath.StandardBaseContext": _mpmath_global,
     "mpmath._constant": _mpmath_global,

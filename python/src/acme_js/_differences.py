@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import ast
-import contextlib
 import functools
-import linecache
 import sys
 import types
-import warnings
 from collections.abc import Iterator
 from typing import Any
 
 from acme_js._fingerprint import Fingerprints
+from acme_js._library_changes import CELLS_MAX, cell_sources, library_changes, parsed
 from acme_js._module_files import ModuleFile
 from acme_js._modules import UsersModules
 
-#: How many parsed cells are cached.
-CELLS_MAX = 10_000
+#: How many settings a warning names.
+SETTINGS_SHOWN = 5
 
+_FORMULA_LIBRARIES = ("patsy", "formulaic", "statsmodels")
 _INITIALIZER = "in a function, and pass that function as initializer="
 #: Classes to which notebooks and other packages add accessors and methods.
 _EXTENDED = {
@@ -44,9 +43,31 @@ def differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
             f"{name}() finds only those variables and classes of the notebook that the code of the "
             "call names: name those that it needs in the function"
         )
+    for name in _functions_in_formulas(found):
+        yield (
+            f"a formula seems to use {name}(), but a call gets only what its code names, and may "
+            f"find another {name}: name it in the function, for example in a line `_ = {name}`"
+        )
     if initializer is None:
-        for name in _additions(found):
+        added = list(_additions(found))
+        for name in added:
             yield f"{name} was set here, and workers do not have it: register it {_INITIALIZER}"
+        named = tuple(f".{name.rpartition('.')[2]}" for name in added)
+        if changes := [name for name in library_changes(found) if not name.endswith(named)]:
+            yield (
+                f"calls run without what {' and '.join(changes[:SETTINGS_SHOWN])} changed here: "
+                f"if it affects results, set it {_INITIALIZER}"
+            )
+
+
+def _functions_in_formulas(found: Fingerprints) -> list[str]:
+    """The notebook's functions that only a text calls. Formulas have built-in ones, as `scale`."""
+    if not any(name.partition(".")[0] in _FORMULA_LIBRARIES for name in found.modules):
+        return []
+    scope = vars(sys.modules["__main__"])
+    named = {name: scope.get(name) for name in found.called_in_texts - found.global_names}
+    functions = {k: one for k, one in named.items() if type(one) is types.FunctionType}
+    return sorted(k for k, one in functions.items() if id(one) not in found.definitions)
 
 
 def module_differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
@@ -82,7 +103,7 @@ def module_differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
 def _assigned_in_cells(modules: UsersModules) -> set[str]:
     """Finds the module attributes that cells assign, as in ``config.DATA = load()``."""
     scope = vars(sys.modules["__main__"])
-    cells = scope.get("_ih") or ["".join(linecache.getlines(scope.get("__file__", "")))]
+    cells = cell_sources()
     assigned: set[str] = set()
     for is_reload, (root, *attributes) in (one for cell in cells for one in _changes_in(cell)):
         owner = modules.name_of(scope[root]) if root in scope else None
@@ -98,10 +119,7 @@ def _assigned_in_cells(modules: UsersModules) -> set[str]:
 @functools.lru_cache(CELLS_MAX)
 def _changes_in(cell: str) -> list[tuple[bool, list[str]]]:
     """The dotted names that a cell reloads (True) or assigns to (False), outside of functions."""
-    pending: list[ast.AST] = []
-    with contextlib.suppress(SyntaxError, ValueError), warnings.catch_warnings():
-        warnings.simplefilter("ignore")
-        pending.append(ast.parse(cell))
+    pending = parsed(cell)
     changes = []
     while pending:
         node = pending.pop()

@@ -19,6 +19,7 @@ import dis
 import hashlib
 import marshal
 import pickle
+import re
 import sys
 import types
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -83,6 +84,8 @@ class Fingerprints:
         self.global_names: set[str] = set()
         #: The strings in the user's code that look like names of environment variables.
         self.variable_names: set[str] = set()
+        #: The names that a string in that code calls, as a formula does.
+        self.called_in_texts: set[str] = set()
         #: The variables that the initializer sets, by the id of their scope and by name.
         self.initialized: set[tuple[int, str]] = set()
         #: The objects in user modules whose current state is sent to the calls.
@@ -173,6 +176,8 @@ class Fingerprints:
                     self.modules.add(step.argval)
                 elif step.opname == "LOAD_CONST" and _is_variable_name(step.argval):
                     self.variable_names.add(step.argval)
+                elif step.opname == "LOAD_CONST" and isinstance(step.argval, str):
+                    self.called_in_texts.update(re.findall(r"(?<![\w.])(\w+)\(", step.argval))
                 elif step.opname in ("LOAD_GLOBAL", "LOAD_ATTR", "LOAD_METHOD", "IMPORT_FROM"):
                     self.mentioned.add(step.argval)
 

@@ -14,6 +14,7 @@ import unittest
 import warnings
 
 import cloudpickle
+import dateutil.parser
 import numpy as np
 import pandas as pd
 from test_maps import setUpModule  # noqa: F401
@@ -166,6 +167,24 @@ class Settings(InNotebook):
         self.assertRegex(str(raised.exception), r"(?s)assigns trials.*initializer=.*`_ = Saved`")
         warned = warnings_of(self.map().plan)
         self.assertRegex(warned, r"^rows is a memmap.*\nDataFrame.trials was set here")
+
+    def test_settings_of_other_libraries_are_named(self):
+        self.addCleanup(setattr, dateutil.parser.DEFAULTPARSER.info, "dayfirst", False)
+        self.cell(
+            "import dateutil.parser, numpy, os",
+            "from dateutil.parser import DEFAULTPARSER",
+            "own = {}; own[1] = 1; own.update(); os.environ.update(); numpy.set_printoptions()",
+            "f = lambda x: dateutil.parser.parse('1/2/2024').day",
+        )
+        self.assertEqual(warnings_of(self.map().plan), "")
+        self.cell("DEFAULTPARSER.info.dayfirst = True", "dateutil.parser.__dict__.update()")
+        self.assertRegex(
+            warnings_of(self.map().plan),
+            r"^calls run without what DEFAULTPARSER.info.dayfirst and dateutil.*update\(…\) ",
+        )
+        self.assertEqual(warnings_of(lambda: self.map().plan(initializer=int)), "")
+        self.cell("f = lambda x: numpy.sqrt(x)")
+        self.assertEqual(warnings_of(self.map().plan), "")
 
 
 class Refusals(InNotebook):
