@@ -51,6 +51,8 @@ IGNORED = {
     # The number of missing values, and a copy of the type that the dtype has too.
     "pyarrow.Array": r"\(\)\[0\](\[6\])?\[2\]$",
     "pyarrow.DictionaryType": r"\(\)\[2\]",
+    # The counters of queries.
+    "sklearn.BinaryTree64": r"\[(7|8|9|10)\]$",
     "statsmodels.Results": r"\.(_cache|_summary_\w+|_nobs_int|diagn)\b(?!\.scale)",
     "statsmodels.ModelData": r"\.(_cache\.row_labels|predict_(start|end|dates))\b",
     "statsmodels.GLM": r"\._tmp_like_exog",
