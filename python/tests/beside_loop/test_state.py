@@ -45,7 +45,8 @@ IGNORED = {
     "pandas.SingleBlockManager": r".*\.mgr_locs$",
     # The array's values have the same type.
     "pandas.DatetimeLikeArrayMixin": r"\[0\]$",
-    "pandas.NDArrayBacked": r"\[2\]\._cache\b",
+    # Write protection is not compared, as for NumPy's arrays.
+    "pandas.ExtensionArray": r".*\._(cache|readonly)\b",
     # Checked against the codes when the index is made.
     "pandas.MultiIndex": r"\(\)\[1\]\.sortorder",
     # The number of missing values, and a copy of the type that the dtype has too.

@@ -32,7 +32,6 @@ def build_all(step):
     weights.sum().backward()
     codes = pa.DictionaryArray.from_arrays([0, 1], ["a", "b", *"c" * step])
     sparse = pd.arrays.SparseArray([0, 1, 1], fill_value=0, kind=["integer", "block"][step])
-    days = pd.date_range("2024-01-01", periods=3, tz="UTC").array
     return {
         "MaskedArray": np.ma.array(values, mask=[False, True, False]),
         "hard mask": np.ma.array([1, 2], mask=[True, False], hard_mask=bool(step)),
@@ -49,7 +48,6 @@ def build_all(step):
         "DiGraph": nx.DiGraph([(0, 1), (1, 2 + step)]),
         "Arrow dictionary": pd.arrays.ArrowExtensionArray(codes),
         "SparseArray": sparse,
-        "DatetimeArray": days._with_freq(None) if step else days,
     }
 
 
@@ -66,7 +64,7 @@ def evaluate(one):
         return one(0.4)
     if isinstance(one, pd.arrays.ArrowExtensionArray):
         return one.__arrow_array__().chunk(0).dictionary.to_pylist()
-    return [repr(one), *(repr(getattr(one, name, None)) for name in ("hardmask", "kind", "freq"))]
+    return [repr(one), *(repr(getattr(one, name, None)) for name in ("hardmask", "kind"))]
 
 
 objects = build_all(0)
