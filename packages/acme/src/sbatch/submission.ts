@@ -75,7 +75,11 @@ export function readSubmission(
     ...numbered,
   };
   const place = { path: resolve(path), folder, input: directives.get("input") };
-  const { files, code, shellCode } = readBatchScript(place, known);
+  const { files, texts } = readBatchScript(place, known);
+  const code = texts.map((one) => one.text).join("\n");
+  const shellCode = texts
+    .flatMap((one, at) => (at === 0 || one.isShell ? one.text : []))
+    .join("\n");
   // A helper in another language may mention an array without needing one, so it is no reason to refuse.
   refuseArrayCommands(shellCode);
   const array = arrayOf(directives, shellCode);

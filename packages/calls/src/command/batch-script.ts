@@ -15,6 +15,11 @@ export interface ScriptFiles {
   readonly scripts: readonly string[];
   /** Other files and folders. */
   readonly named: readonly string[];
+  /**
+   * The remaining files that any word of it or of its scripts names, except those that they visibly write.
+   * These may not be inputs at all. Undefined in runs of earlier releases.
+   */
+  readonly mentioned?: readonly string[];
   /** Each glob is relative to the folder in front of its first wildcard. */
   readonly globs: readonly { readonly folder: string; readonly pattern: string }[];
   /** Paths that contain the array index. */

@@ -52,3 +52,42 @@ it("reports a glob with the index as not watched", () => {
     "data/sub-{index}/*.nii",
   ]);
 });
+
+/** Returns the files that only the search of all words finds. */
+function mentionedBy(body: string, helpers: Record<string, string> = {}): string[] | undefined {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, "data"));
+  const data = { "a.txt": "", "b c.txt": "", "data/d.txt": "", plain: "" };
+  const texts = { ...data, ...helpers, "job.sh": `#!/bin/bash\n${body}\n` };
+  for (const [name, text] of Object.entries(texts)) writeFileSync(join(folder, name), text);
+  const variables = { PROJECT: folder, TABLE: "a.txt" };
+  const { files } = readBatchScript({ path: join(folder, "job.sh"), folder }, variables);
+  return files.mentioned?.map((path) => relative(folder, path));
+}
+
+it.each([
+  ["awk 'BEGIN { while ((getline x < \"a.txt\") > 0) print x }'", ["a.txt"]],
+  ["fit <<END\ninput $PROJECT/data/d.txt\nplain\nEND", ["data/d.txt", "plain"]],
+  ['echo a.txt "b c.txt" | xargs fit', ["a.txt", "b c.txt"]],
+  ["case $x in\n a.txt) ;;\nesac", ["a.txt"]],
+  ["fit --in=a.txt,data/d.txt @plain", ["a.txt", "data/d.txt", "plain"]],
+  ["Rscript -e 'read.csv(\"b c.txt\")'", ["b c.txt"]],
+  ["d=data; echo $d/d.txt | fit; d=other", ["data/d.txt"]],
+  ["cd data; tr a b < d.txt", ["data/d.txt"]],
+  ['fit "$(printenv TABLE)"', ["a.txt"]],
+  ["cat a.txt; echo data job.sh /etc/passwd missing.txt # plain", []],
+  ['echo a.txt > a.txt; touch plain; rm "b c.txt"; fit | tee data/d.txt', []],
+])("finds the other files that %j mentions", (body, expected) => {
+  expect(mentionedBy(body)).toEqual(expected);
+});
+
+it.each([
+  ["Rscript fit.R", { "fit.R": 'read.csv("a.txt") # plain' }, ["a.txt"]],
+  ["python fit.py", { "fit.py": 'load("a.txt"); open("plain", "w")' }, ["a.txt"]],
+  ["python data/fit.py", { "data/fit.py": 'load(here / "d.txt")' }, ["data/d.txt"]],
+  ["node fit.js", { "fit.js": "read(process.env.TABLE)" }, ["a.txt"]],
+  ["sh fit.sh", { "fit.sh": "in=${IN:-a.txt}; cd data; fit d.txt" }, ["a.txt", "data/d.txt"]],
+  ["out=plain; export out; sh fit.sh", { "fit.sh": "fit > $out" }, []],
+])("finds the files that the helper of %j mentions", (body, helpers, expected) => {
+  expect(mentionedBy(body, helpers)).toEqual(expected);
+});

@@ -4,6 +4,7 @@ import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";
 import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
+import { mentionedFiles, type ScriptText } from "./mentioned-files.js";
 import { withoutComments } from "./script-languages.js";
 import { computed, isFile, isFolder, isInstalled, type Mention } from "./script-places.js";
 import { shellMentions } from "./shell-scripts.js";
@@ -26,13 +27,12 @@ interface ScriptPlace {
 /**
  * @internal
  * @param variables - the script's environment, and its arguments under their numbers
- * @returns also the text of the script without comments, followed by all scripts that it uses (`code`), or
- * only by the shell scripts among them (`shellCode`)
+ * @returns also the text of the script, followed by those of all scripts that it uses
  */
 export function readBatchScript(
   { path, folder, input }: ScriptPlace,
   variables: Readonly<Record<string, string>>,
-): { readonly files: ScriptFiles; readonly code: string; readonly shellCode: string } {
+): { readonly files: ScriptFiles; readonly texts: readonly ScriptText[] } {
   const language = languageOf(path) ?? "shell";
   const text = withoutComments(textOf(path), language);
   const words = new ScriptWords(folder, variables);
@@ -53,9 +53,19 @@ export function readBatchScript(
     (one) => !outputs.has(one) && !follower.written.has(one),
   );
   const patterns = inputs.filter((one) => !existing.includes(one));
+  const texts = [{ path, text, isShell: language === "shell" }];
+  for (const one of new Set([...words.sourced, ...scripts])) {
+    const its = words.sourced.has(one) ? "shell" : languageOf(one);
+    if (its === undefined) continue;
+    texts.push({ path: one, text: withoutComments(textOf(one), its), isShell: its === "shell" });
+  }
+  const known = new Set([...scripts, ...existing, ...outputs, ...follower.written]);
   const files = {
     scripts,
     named: existing.filter((one) => !scripts.includes(one)),
+    mentioned: mentionedFiles(texts, [...words.folders], words.variables).filter(
+      (one) => !known.has(one),
+    ),
     globs: patterns.filter((one) => !one.includes(indexMark)).flatMap(splitGlob),
     indexed: patterns.filter(isIndexed).map(templateOf),
     written: [...outputs].map((one) =>
@@ -63,16 +73,7 @@ export function readBatchScript(
     ),
     unresolved: words.unresolved(),
   };
-  const code = [text];
-  const shellCode = [text];
-  for (const one of new Set([...words.sourced, ...scripts])) {
-    const itsLanguage = words.sourced.has(one) ? "shell" : languageOf(one);
-    if (itsLanguage === undefined) continue;
-    const itsText = withoutComments(textOf(one), itsLanguage);
-    code.push(itsText);
-    if (itsLanguage === "shell") shellCode.push(itsText);
-  }
-  return { files, code: code.join("\n"), shellCode: shellCode.join("\n") };
+  return { files, texts };
 }
 
 /** Collects the words of a shell script that may be paths, with the known variables expanded. */
@@ -82,16 +83,16 @@ class ScriptWords {
   readonly scripts = new Set<string>();
   readonly sourced = new Set<string>();
   /** The working directory, and every folder that the script changes to. */
-  readonly #folders: Set<string>;
+  readonly folders: Set<string>;
   readonly #cwd: string;
   /** All text that has been read. */
   #text = "";
-  readonly #variables: Map<string, string>;
+  readonly variables: Map<string, string>;
 
   constructor(folder: string, variables: Readonly<Record<string, string>>) {
     this.#cwd = folder;
-    this.#folders = new Set([folder]);
-    this.#variables = new Map(
+    this.folders = new Set([folder]);
+    this.variables = new Map(
       Object.entries({ ...variables, PWD: folder, SLURM_ARRAY_TASK_ID: indexMark }),
     );
   }
@@ -106,14 +107,14 @@ class ScriptWords {
       .replaceAll(/(;;|\bcase\s+\S+\s+in)\s+[^()\n]+\)/g, "$1;")
       .replaceAll(/\s(?:==?|!=|=~)\s+\S+(?=\s+\]\])/g, "")
       .replaceAll(/\$\{(\w+):?([-=?])([^{}]*)\}/g, (_, name, operator, fallback) =>
-        this.#variables.get(name) || operator === "?" ? `\${${name}}` : fallback,
+        this.variables.get(name) || operator === "?" ? `\${${name}}` : fallback,
       );
     const onCommand = (words: readonly string[]) => this.#readCommand(words);
-    for (const mention of shellMentions(plain, { variables: this.#variables, onCommand }))
+    for (const mention of shellMentions(plain, { variables: this.variables, onCommand }))
       this.#note(mention);
     // A program may get its list through a variable.
     const assigned = [...text.matchAll(/\b(\w+)=/g)].flatMap(
-      ([, name = ""]) => this.#variables.get(name) ?? [],
+      ([, name = ""]) => this.variables.get(name) ?? [],
     );
     for (const path of this.pathsOf(assigned).filter(isFile)) this.inputs.add(path);
   }
@@ -127,11 +128,11 @@ class ScriptWords {
     const [program = "", ...args] = words;
     const name = basename(program);
     if (name === "cd" || name === "pushd") {
-      for (const folder of this.pathsOf(args).filter(isFolder)) this.#folders.add(folder);
+      for (const folder of this.pathsOf(args).filter(isFolder)) this.folders.add(folder);
     } else if (name === "source" || name === ".") {
       for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
     } else if (name === "ls" && args.every((word) => word.startsWith("-"))) {
-      this.inputs.add(`${[...this.#folders].at(-1)}/*`);
+      this.inputs.add(`${[...this.folders].at(-1)}/*`);
     } else if (name === "find") {
       const pattern =
         args[args.findIndex((word) => /^-i?name$/.test(word)) + 1 || args.length] ?? "*";
@@ -157,7 +158,7 @@ class ScriptWords {
     );
     const isAfterChange =
       change?.[0] === "cd" && !another && this.#text.indexOf(word) > change.index;
-    return [...this.#folders].slice(isAfterChange && wildcard.test(word) ? -1 : 0);
+    return [...this.folders].slice(isAfterChange && wildcard.test(word) ? -1 : 0);
   }
 
   #source(path: string): void {

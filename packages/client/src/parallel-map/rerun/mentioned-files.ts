@@ -1,0 +1,102 @@
+// Finds the existing files that any word of a script names. It does not matter what the script does with the
+// word, so this also covers arrays, here-documents, inline programs and scripts in any language.
+import { homedir } from "node:os";
+import { basename, dirname, resolve } from "node:path";
+import { namesInSync } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import { computed, isFile, isFolder, isInstalled } from "./script-places.js";
+import { shellMentions } from "./shell-scripts.js";
+
+/** @internal A script without its comments. */
+export interface ScriptText {
+  readonly path: string;
+  readonly text: string;
+  readonly isShell: boolean;
+}
+
+/** A name may contain spaces and punctuation, or be enclosed by them, so the text is split in several ways. */
+const wordPatterns = [
+  /(?<=")[^"\n]+(?=")/g,
+  /(?<=')[^'\n]+(?=')/g,
+  /[^\s"'`;&|()<>]+/g,
+  /[\p{L}\p{N}_./~][\p{L}\p{M}\p{N}_./~+-]*/gu,
+];
+
+const wordsIn = (text: string): string[] =>
+  wordPatterns.flatMap((pattern) => text.match(pattern) ?? []);
+
+/**
+ * Returns the user's files that the scripts mention, except those that a shell script visibly writes.
+ *
+ * @param folders - the working directory, followed by the folders that the batch script changes to
+ * @param variables - the environment, with the assignments of the batch script
+ */
+export function mentionedFiles(
+  scripts: readonly ScriptText[],
+  folders: readonly string[],
+  variables: ReadonlyMap<string, string>,
+): string[] {
+  const [cwd = ""] = folders;
+  const lookup = new FileLookup();
+  const found = new Set<string>();
+  const written = new Set<string>();
+  for (const script of scripts) {
+    const { words, outputs, entered } = readWords(script, variables);
+    const own = entered.map((name) => resolve(cwd, name)).filter(isFolder);
+    const places = [...new Set([...folders, ...own])];
+    for (const path of lookup.filesOf(outputs, places)) written.add(path);
+    for (const path of lookup.filesOf(words, [...places, dirname(script.path)])) found.add(path);
+  }
+  return [...found].filter((path) => !written.has(path) && !isInstalled(path, cwd)).sort();
+}
+
+function readWords({ text, isShell }: ScriptText, inherited: ReadonlyMap<string, string>) {
+  const variables = new Map(inherited);
+  const commands: (readonly string[])[] = [];
+  const onCommand = (words: readonly string[]) => void commands.push(words);
+  const mentions = isShell ? shellMentions(text, { variables, onCommand }) : [];
+  const namesOf = (does: string) =>
+    mentions.flatMap((one) => (one.does === does && "name" in one ? one.name : []));
+  // The commands have each variable's value at their line, but lack here-documents and assignments.
+  const expanded = text.replaceAll(
+    /\$(?:(\w+)|\{(\w+)\})/g,
+    (all, plain, braced) => variables.get(plain ?? braced) ?? all,
+  );
+  const words = [...commands.flat(), ...[text, expanded, ...commands.flat()].flatMap(wordsIn)];
+  const changed = commands.filter(([program = ""]) => /^(?:rm|touch)$/.test(basename(program)));
+  // A script in any language may get a file's name from a variable.
+  const values = text.match(/\b[A-Za-z_]\w*/g)?.flatMap((name) => variables.get(name) ?? []) ?? [];
+  return {
+    words: [...words, ...values],
+    outputs: [...namesOf("writes"), ...changed.flatMap((command) => command.slice(1))],
+    entered: namesOf("enters"),
+  };
+}
+
+/** Lists each folder once, because most words are not files, and on NFS every failed `stat` asks the server. */
+class FileLookup {
+  /** Undefined for a folder that cannot be listed. Its files may still be readable. */
+  readonly #listings = new Map<string, ReadonlySet<string> | undefined>();
+
+  filesOf(words: readonly string[], folders: readonly string[]): string[] {
+    const paths = [...new Set(words)]
+      .filter((word) => !word.includes(computed) && !word.startsWith("//"))
+      .map((word) => word.replace(/^~(?=\/)/, homedir()))
+      .flatMap((word) =>
+        folders.filter((one) => this.#mayExist(word, one)).map((one) => resolve(one, word)),
+      );
+    return [...new Set(paths)].filter(isFile);
+  }
+
+  #mayExist(word: string, folder: string): boolean {
+    const [first = ""] = word.split("/", 1);
+    if (/^\.{0,2}$/.test(first)) return true;
+    if (!this.#listings.has(folder)) {
+      this.#listings.set(
+        folder,
+        orElse(() => new Set(namesInSync(folder)), undefined),
+      );
+    }
+    return this.#listings.get(folder)?.has(first) ?? true;
+  }
+}
