@@ -12,6 +12,11 @@ export const clientSettings: readonly Setting[] = [
     "Whether a client may trigger garbage collections to free futures that the program has dropped.",
   ],
   [
+    "map.observe",
+    "`true`",
+    "Whether programs and Python functions run with the library that [observes their files](observed-files.md).",
+  ],
+  [
     "distributed.dashboard.link",
     "none",
     "Dask's template for dashboard links. `acme env` keeps it and appends the token.",

@@ -55,8 +55,10 @@ export function addFlags(command: Command, options: readonly MapOption[]): Comma
 export function givenFlags(flags: object, test: (option: MapOption) => unknown) {
   return Object.entries(mapOptions).flatMap(([name, option]) => {
     if (option.flag === undefined || !test(option)) return [];
-    const given: unknown = Reflect.get(flags, new Option(option.flag).attributeName());
-    if (given === undefined) return [];
+    const parsed = new Option(option.flag);
+    const given: unknown = Reflect.get(flags, parsed.attributeName());
+    // Commander sets a flag such as `--no-observe` to true if it is not given.
+    if (given === undefined || (parsed.negate && given)) return [];
     const value = typeof given === "number" && isInMilliseconds(name) ? given * 1_000 : given;
     return { name, flag: longFlag(option.flag), value };
   });

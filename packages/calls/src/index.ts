@@ -46,7 +46,7 @@ export {
   isOutOfMemory,
   ScriptEditedError,
 } from "./errors.js";
-export { callLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
+export { callLimits, observerLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
 export type { WatchRules } from "./map/call-watch.js";
@@ -60,7 +60,9 @@ export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export { hashFile } from "./map/hash-file.js";
 export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
+export { observationOff } from "./map/native-files.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
+export { launchers, observerLibrary } from "./observe/observer-library.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";

@@ -63,6 +63,26 @@ export const scriptLimits = Object.freeze({
   repeatsAfterSaving: 2,
 });
 
+/** Limits for observing the files of programs. */
+export const observerLimits = Object.freeze({
+  /** Timeout for compiling the library, and for each check that it loads. */
+  commandMs: 60_000,
+  /** The size of one call's records, which is about 400,000 of them. */
+  recordBytes: 64 * 2 ** 20,
+  /**
+   * How many paths are stored for a run. Each call gets an equal share, within the next two limits. Plans
+   * hold all paths in memory.
+   */
+  pathsPerRun: 2_000_000,
+  leastPathsPerCall: 100,
+  mostPathsPerCall: 20_000,
+  /** How many folders and programs have their classification cached. */
+  cachedFolders: 10_000,
+  cachedPrograms: 1_000,
+  /** Record files that a killed worker has left are deleted after this long. */
+  abandonedMs: 24 * 60 * 60_000,
+});
+
 export const batchScriptLimits = Object.freeze({
   /** How long a call may exceed its `--time`. SLURM checks its own time limits at this interval. */
   overTimeMs: 30_000,

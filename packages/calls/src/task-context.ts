@@ -134,7 +134,7 @@ export interface ObservedFiles {
     readonly path: string;
     readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
   }[];
-  /** When the call or the import began and ended; only with `reads`. */
+  /** When the call or the import began and ended; only with `reads` or `native`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
@@ -149,6 +149,18 @@ export interface ObservedFiles {
   readonly environment?: PythonEnvironment | undefined;
   /** True if the call is known not to have changed any file. */
   readonly wroteNothing: boolean;
+  /** What the preloaded library has recorded besides. Undefined if there is nothing. */
+  readonly native?: NativeRecords | undefined;
+}
+
+/** @internal What the preloaded library has recorded of a process and its descendants. */
+export interface NativeRecords {
+  readonly text: string;
+  /** Why the library was not available, if so. */
+  readonly unavailable?: string | undefined;
+  /** The environment of the process, which says where its temporary files and caches are. */
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly times: { readonly startMs: number; readonly endMs: number };
 }
 
 /** @internal Records what one call does with files. */
@@ -160,4 +172,8 @@ export interface CallFiles {
    */
   start(): void;
   observe(process: ObservedProcess, files: ObservedFiles): void;
+  /** Whether the call is a program that is to run with the preloaded library. */
+  readonly observesProgram: boolean;
+  /** @param logs - the files that the worker has written for the program */
+  observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void;
 }

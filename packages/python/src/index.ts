@@ -57,6 +57,7 @@ export {
 export type { HeldArrays } from "./processes/held-arrays.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {
+  type PlaceLists,
   type PythonCallRules,
   type PythonImport,
   type PythonSource,
@@ -64,6 +65,7 @@ export {
   pythonArguments,
   pythonText,
   type RunFields,
+  readPlaceLists,
   sourceCall,
 } from "./python-programs.js";
 export {

@@ -37,7 +37,7 @@ const known = new Map<PythonTextName, string>();
  * ```
  */
 export function pythonText(name: PythonTextName): string {
-  return getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
+  return getOrInsert(known, name, () => readFileSync(textFile(`${name}.py`), "utf8"));
 }
 
 /** What a Python process of acme is for; `acme-python.py` has the program of each role. */
@@ -45,14 +45,25 @@ export type PythonRole = "calls" | "check" | "dask-graphs" | "scheduler-function
 
 /** The arguments with which an interpreter starts such a process. */
 export const pythonArguments = (role: PythonRole): string[] => [
-  fileURLToPath(textFile("acme-python")),
+  fileURLToPath(textFile("acme-python.py")),
   role,
 ];
 
+/** The lists by which files are told from those of the user. The last three are regular expressions. */
+export type PlaceLists = Readonly<
+  Record<"systemFolders" | "toolFolders" | "cacheVariables", readonly string[]> &
+    Record<"temporaryFolders" | "temporaryVariables" | "temporaryNames", readonly string[]> &
+    Record<"packageFolder" | "cacheFolder" | "cacheFile", string>
+>;
+
+/** Reads the lists that `places.py` uses, and which it explains. */
+export const readPlaceLists = (): PlaceLists =>
+  JSON.parse(readFileSync(textFile("places.json"), "utf8"));
+
 /** Locates a program relative to package.json, because this code may be bundled into another package. */
-const textFile = (name: PythonTextName): URL => {
+const textFile = (name: string): URL => {
   const manifest = createRequire(import.meta.url).resolve("@acme/python/package.json");
-  return new URL(`texts/${name}.py`, pathToFileURL(manifest));
+  return new URL(`texts/${name}`, pathToFileURL(manifest));
 };
 
 /** Fields of dask's request `run`, by which a worker calls a function once. */

@@ -146,6 +146,7 @@ class Caches:
 
     def __init__(self) -> None:
         self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
+        self._misses: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count()
         #: The caches, by the file and line of the function that they wrap.
         self._by_place: dict[tuple[str, int], weakref.WeakSet[Any]] = {}
@@ -170,10 +171,22 @@ class Caches:
         while frame is not None:
             place = (frame.f_code.co_filename, frame.f_code.co_firstlineno)
             for cache in list(self._by_place.get(place, ())):
-                if cache not in self._reports:
-                    self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
-                self._reports[cache]["paths"].append(path)
+                self._add(cache, [path])
             frame = frame.f_back
+
+    def note_unplaced(self, paths: list[str], places: Any) -> None:
+        """Adds files that compiled code has opened to each cache of the user's that had a miss."""
+        for (file, _), caches in list(self._by_place.items()):
+            for cache in list(caches) if places.is_users_module(os.path.abspath(file)) else ():
+                misses = cache.cache_info().misses
+                if misses != self._misses.get(cache, 0):
+                    self._misses[cache] = misses
+                    self._add(cache, paths)
+
+    def _add(self, cache: Any, paths: list[str]) -> None:
+        if cache not in self._reports:
+            self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
+        self._reports[cache]["paths"].extend(paths)
 
     def take(self) -> list[dict[str, Any]]:
         """The hits and the new files of each cache since the last time."""
@@ -191,8 +204,12 @@ class Caches:
 class Reports:
     """Builds a report from the events of the import and of each call."""
 
-    def __init__(self, observer: Observer, stored: Any, in_kernel: Mapping[str, str]) -> None:
+    def __init__(
+        self, observer: Observer, stored: Any, in_kernel: Mapping[str, str], records: Any
+    ) -> None:
         self._observer = observer
+        self._records = records
+        self._is_first = True
         self._stored = stored
         self._imports = Imports(observer.places, in_kernel)
         self._modules: dict[str, str | None] = {}
@@ -217,6 +234,7 @@ class Reports:
             # A compiled module has no source to store, so treat it as a data file.
             events += [("read", path, _stamp(path)) for path in compiled]
             report = {name: value for name, value in self._files(events).items() if value}
+        report.update(self._native(events))
         if self._imports.mismatches:
             report["mismatches"], self._imports.mismatches = self._imports.mismatches, []
         caches = self._observer.caches.take()
@@ -229,6 +247,22 @@ class Reports:
         elif "writes" not in report and all(kind in ("read", "module") for kind, _, _ in events):
             report.update(self._bytes_written())
         return report
+
+    def _native(self, events: list[Event]) -> dict[str, Any]:
+        """Returns the records of the preloaded library that add to Python's own events."""
+        seen = {path for _, path, _ in events}
+        text, reads = self._records.take(
+            lambda path: path in seen or path in self._modules or self._stored.has(path)
+        )
+        is_first, self._is_first = self._is_first, False
+        if not text and not (is_first and self._records.are_available):
+            return {}
+        if reads:
+            self._observer.caches.note_unplaced(reads, self._observer.places)
+        return {"records": text, "times": self._times()}
+
+    def _times(self) -> dict[str, float]:
+        return {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
 
     def _files(self, events: list[Event]) -> dict[str, Any]:
         written = self._written(events)
@@ -246,7 +280,7 @@ class Reports:
                 continue
             reads.append({"path": path, "stats": _node_stats(stamp)})
         writes = [path for path in written if os.path.isfile(path)]
-        times = reads and {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
+        times = reads and self._times()
         return {"reads": reads, "times": times, "writes": writes, "modules": modules}
 
     def _written(self, events: list[Event]) -> dict[str, None]:
@@ -284,7 +318,7 @@ class Reports:
             )
         except IndexError:
             return {}
-        return {"writtenBytes": after - before}
+        return {"writtenBytes": after - before - self._records.taken_bytes}
 
 
 class Imports:

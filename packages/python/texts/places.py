@@ -6,6 +6,7 @@ Files of the interpreter, installed packages, the system, temporary folders and 
 from __future__ import annotations
 
 import functools
+import json
 import os
 import re
 import sys
@@ -14,30 +15,25 @@ from collections.abc import Iterable
 #: How many folders have their classification cached.
 FOLDERS_MAX = 10_000
 
-SYSTEM_FOLDERS = (
-    *("/proc", "/sys", "/dev", "/etc", "/usr", "/bin", "/sbin", "/lib", "/lib64", "/run/user"),
-    *("/var/cache", "/var/lib/dbus", "/var/run", "/nix/store"),
-    *("/System", "/Library", "/private/etc", "/opt/homebrew"),
-)
-TOOL_FOLDERS = (
-    *("~/.config/matplotlib", "~/.matplotlib", "~/.fonts", "~/.local/share/fonts", "~/.keras"),
-    *("~/.astropy/cache", "~/.cupy", "~/.nv", "~/.pytensor", "~/.triton", "~/Library/Caches"),
-)
-CACHE_VARIABLES = (
-    *("XDG_CACHE_HOME", "MPLCONFIGDIR", "NUMBA_CACHE_DIR", "PYTHONPYCACHEPREFIX", "KERAS_HOME"),
-    *("HF_HOME", "HF_HUB_CACHE", "HF_DATASETS_CACHE", "HUGGINGFACE_HUB_CACHE", "TORCH_HOME"),
-    *("TRANSFORMERS_CACHE", "TORCHINDUCTOR_CACHE_DIR", "TRITON_CACHE_DIR", "CUPY_CACHE_DIR"),
-)
-TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/private/tmp", "/dev/shm")
-TEMPORARY_VARIABLES = ("TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER")
+OWN_FOLDER = os.path.dirname(sys._getframe().f_code.co_filename)
 
-PACKAGE_FOLDER = re.compile(r"/(?:site|dist)-packages/")
+# The files of programs are classified by the same lists; see `user-files.ts`.
+with open(os.path.join(OWN_FOLDER, "places.json"), encoding="utf-8") as _file:
+    _LISTS = json.load(_file)
+
+SYSTEM_FOLDERS = _LISTS["systemFolders"]
+TOOL_FOLDERS = _LISTS["toolFolders"]
+CACHE_VARIABLES = _LISTS["cacheVariables"]
+TEMPORARY_FOLDERS = _LISTS["temporaryFolders"]
+TEMPORARY_VARIABLES = _LISTS["temporaryVariables"]
+#: The name prefixes of temporary folders that programs and libraries create.
+TEMPORARY_NAMES = tuple(_LISTS["temporaryNames"])
+
+PACKAGE_FOLDER = re.compile(_LISTS["packageFolder"])
 #: Matches cache folders, including Hugging Face's model folders in any location.
-CACHE_FOLDER = re.compile(r"/(?:__pycache__|\.cache|\.acme|(?:models|datasets)--[^/]+)/")
+CACHE_FOLDER = re.compile(_LISTS["cacheFolder"])
 #: The files of joblib.Memory and of Numba, whose folders the user chooses.
-CACHE_FILE = re.compile(r"/func_code\.py$|/[0-9a-f]{32}/(?:output\.pkl|metadata\.json)|\.nb[ic]$")
-#: The name prefixes of temporary folders that Python and its libraries create.
-TEMPORARY_NAMES = ("tmp", "pymp-", "joblib_", "torchinductor_")
+CACHE_FILE = re.compile(_LISTS["cacheFile"])
 
 
 class Places:
@@ -46,8 +42,7 @@ class Places:
     def __init__(self, project: list[str]) -> None:
         self.project = project
         self._project = _prefixes(project)
-        own = os.path.dirname(sys._getframe().f_code.co_filename)
-        self._libraries = _prefixes([os.path.dirname(os.__file__), own])
+        self._libraries = _prefixes([os.path.dirname(os.__file__), OWN_FOLDER])
         self._is_library = functools.lru_cache(FOLDERS_MAX)(self._judge_library)
         self._is_foreign = functools.lru_cache(FOLDERS_MAX)(self._judge_foreign)
 

@@ -25,7 +25,19 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-from . import debugger, draws, fields, held, modules, observe, pools, results, source, tracebacks
+from . import (
+    debugger,
+    draws,
+    fields,
+    held,
+    modules,
+    native,
+    observe,
+    pools,
+    results,
+    source,
+    tracebacks,
+)
 from .ending import TERMINATED, Ending
 from .spare import Spare
 from .warned import Warned
@@ -184,7 +196,8 @@ class Calls:
         self._finder.replace(stored.texts, stored.paths)
         self._observe(facts)
         in_kernel = facts.get("pickled", {}).get("versions", {})
-        self.reports = observe.Reports(self._observer, self._finder, in_kernel)
+        records = native.Records(facts.get("records"), self._observer.places)
+        self.reports = observe.Reports(self._observer, self._finder, in_kernel, records)
         self.draws = draws.Draws(module)
         self.warned = Warned(facts.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**facts, "module": module})

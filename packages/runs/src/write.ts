@@ -2,7 +2,7 @@
 // for reading run folders.
 
 export { type FileStamp, hasSameSizeAndTime, isUntouched } from "./core/file-versions.js";
-export type { FileRead, FilesLine, ObservedLine } from "./core/observed-lines.js";
+export type { FileRead, FilesLine, ObservationGap, ObservedLine } from "./core/observed-lines.js";
 export { ResultValueError } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";

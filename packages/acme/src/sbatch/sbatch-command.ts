@@ -11,6 +11,7 @@ import {
   ParallelMap,
   storedShellRun,
   type UpdatePlan,
+  whyScriptIsUnobserved,
 } from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
@@ -68,13 +69,15 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   const pmap = new ParallelMap(fn, { index: each(indices) });
   const options = optionsOf(submission, flags, folder);
   if (reason && !flags.local) say(`each call gets a job of its own, because ${reason}`);
-  if (stored === undefined) for (const text of firstWarnings(submission)) say(`WARNING: ${text}`);
+  if (stored === undefined)
+    for (const text of firstWarnings(submission, options)) say(`WARNING: ${text}`);
   if (flags.dryRun) {
     for (const line of translation(script, indices, options)) say(line);
     await pmap.compute({ ...options, resume: { plan: true, acceptNewCode, redo } });
     return 0;
   }
-  const plan = stored && (await pmap.plan({ ...options, resume: { acceptNewCode } }));
+  const isRepeat = !flags.update;
+  const plan = stored && (await pmap.plan({ ...options, resume: { acceptNewCode, isRepeat } }));
   if (plan && !flags.update) refuseOutdated(plan, folder);
   const isComplete = plan?.kept === indices.length && redo === undefined;
   if (isComplete)
@@ -86,7 +89,7 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   const thenCommand =
     [sendsMail && endMail(directives, jobName), flags.then].filter(Boolean).join("\n") || undefined;
   // Any change that would outdate a result has been refused, so without `--update` this only adds indices.
-  const resume = { update: stored !== undefined, acceptNewCode, redo };
+  const resume = { update: stored !== undefined, acceptNewCode, redo, isRepeat };
   const run = await pmap.detach({ ...options, resume, thenCommand });
   process.stdout.write(`${run.folder}\n`);
   const mail = run.job && beginMail(directives, jobName, run.job);
@@ -175,15 +178,19 @@ function optionsOf(
   });
 }
 
-function firstWarnings({ text, directives, args, files }: Submission): string[] {
+function firstWarnings(
+  { text, code, directives, args, files }: Submission,
+  options: DetachOptions,
+): string[] {
   const misplaced = args.filter((arg) => ownOptions().options.some(({ long }) => long === arg));
   const warnings = misplaced.map(
     (arg) => `${arg} goes to the script: acme's options belong before its name`,
   );
-  if (files.unresolved.length > 0) {
+  const unobserved = files.unresolved.length > 0 && whyScriptIsUnobserved(code, options);
+  if (unobserved) {
     warnings.push(
-      `paths that the script computes are not watched (${files.unresolved.slice(0, 3).join(", ")}): ` +
-        "if they are inputs that may change, declare them with --needs",
+      `${unobserved}, so paths that the script computes may not be watched ` +
+        `(${files.unresolved.slice(0, 3).join(", ")}): if they are inputs that may change, declare them with --needs`,
     );
   }
   const last = hidingCommand(text);
@@ -219,7 +226,9 @@ function translation(
     if (spell(name) === name) return [];
     return [value]
       .flat()
-      .map((one) => (one === true ? spell(name) : `${spell(name)}=${shellQuote(`${one}`)}`));
+      .map((one) =>
+        typeof one === "boolean" ? spell(name) : `${spell(name)}=${shellQuote(`${one}`)}`,
+      );
   });
   const globs = files.globs.map(({ folder, pattern }) => `${folder}/${pattern}`);
   const indexed = files.indexed.map((path) =>

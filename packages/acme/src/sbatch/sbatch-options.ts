@@ -22,7 +22,7 @@ Only the run folder is printed to stdout. Pass it to acme results, log, debug or
 /** Returns a command that has only our own options. */
 export function ownOptions(): Command {
   const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
-  const { update, redo, acceptNewCode, needs, makes, ignore } = mapOptions;
+  const { update, redo, acceptNewCode, needs, makes, ignore, observe } = mapOptions;
   const command = new Command("sbatch")
     .description("run an unchanged SLURM array script as a map")
     .usage("[options] <script> [arguments...]")
@@ -34,7 +34,7 @@ export function ownOptions(): Command {
     .option("--dry-run", "show the translation and what would be computed, without submitting")
     .option("--job-per-call", "give each call its own job, for programs that use the job's id");
   addFlags(command, [local, maxMem, maxWalltime, retries, onError, thenCommand]);
-  addFlags(command, [update, redo, acceptNewCode, needs, makes, ignore]);
+  addFlags(command, [update, redo, acceptNewCode, needs, makes, ignore, observe]);
   return command.addHelpText("after", help).exitOverride();
 }
 

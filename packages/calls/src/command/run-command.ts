@@ -7,6 +7,7 @@ import type { CallUsage } from "@acme/runs";
 import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
+import { ObservedStart } from "../observe/observed-start.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { scriptWords } from "./batch-script.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
@@ -74,9 +75,12 @@ async function runToEnd(
   const graceMs = spec.gracePeriodMs ?? context.gracePeriodMs ?? programLimits.gracePeriodMs;
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
   const guard = GroupGuard.take();
+  const { folder, stdin } = call;
+  const observed = context.files?.observesProgram
+    ? new ObservedStart({ ...words, folder })
+    : undefined;
   try {
-    const env = Object.assign(words.env, { ACME_GUARD: guard.begin(graceMs) });
-    const { folder, stdin } = call;
+    const env = Object.assign(words.env, observed?.variables, { ACME_GUARD: guard.begin(graceMs) });
     const start = { ...words, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {
       throw notStarted(call, error);
@@ -105,6 +109,7 @@ async function runToEnd(
   } finally {
     guard.release();
     output.close();
+    context.files?.observeProgram(observed?.close(), script?.logPaths ?? [call.log ?? []].flat());
   }
 }
 

@@ -54,6 +54,10 @@ export class ScriptCall {
     return jobLimitMs > callLimitMs ? callLimitMs + batchScriptLimits.overTimeMs : null;
   }
 
+  get logPaths(): string[] {
+    return this.#logs.map(({ path }) => path);
+  }
+
   /** Retires the worker unless its job can take another call, and returns whether it did. */
   #retireIfSpent(): boolean {
     if (this.#job === undefined) return false;

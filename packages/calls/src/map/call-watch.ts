@@ -1,7 +1,7 @@
 // Records on a worker how calls use files: the initial versions of the files named in their arguments,
-// which of these they write, and which files Python opens. The records reach the disk before the results
-// do. When the run is started again, its plan (the decision on which calls to compute) uses the records to
-// find outdated results.
+// which of these they write, and which files Python and programs open. The records reach the disk before the
+// results do. When the run is started again, its plan (the decision on which calls to compute) uses the
+// records to find outdated results.
 import { join } from "node:path";
 import {
   appendObserved,
@@ -10,6 +10,7 @@ import {
   type FilesLine,
   filesInFolder,
   hasSameSizeAndTime,
+  type ObservationGap,
   type ObservedLine,
   rerunLimits,
   stampFrom,
@@ -19,25 +20,20 @@ import {
 import { definedOnly, getOrInsert } from "@acme/runtime/values";
 import { type CallPlace, type DeclaredFiles, fillPatterns } from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
-import type { CallFiles, ObservedFiles, ObservedProcess } from "../task-context.js";
+import type { CallFiles, NativeRecords, ObservedFiles, ObservedProcess } from "../task-context.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { FreshFiles } from "./fresh-files.js";
 import { LastingFiles } from "./lasting-files.js";
+import { type NativeRules, nativeFiles, noNativeFiles, observationOff } from "./native-files.js";
 
 /** The settings for observing the files of a plan's calls. */
-export interface WatchRules {
-  /** The folder to which observations are written. */
-  readonly folder: string;
-  /** Path prefixes of the run's own results, which never count as its inputs. */
-  readonly results: readonly string[];
+export interface WatchRules extends NativeRules {
   readonly revision: number;
   readonly syncs: boolean;
   /** Whether these calls replace existing results. */
   readonly replaces: boolean;
-  /** The base folder for relative paths. */
-  readonly cwd: string;
-  /** When the plan checked the files. */
-  readonly lookedMs: number;
+  /** Whether every attempt records its start and its end, so that the plan knows of those that were killed. */
+  readonly countsAttempts?: boolean | undefined;
   /**
    * The files that appear in every call's arguments. `folders` lists the folders whose contents are watched
    * when they appear in a call's arguments.
@@ -54,12 +50,16 @@ export interface WatchRules {
 type Look = Map<string, FileStamp | "folder" | undefined>;
 
 const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
+/** The gaps of the Python processes that are not observed as a whole. */
+const gapsOf = new WeakMap<ObservedProcess, readonly ObservationGap[]>();
 const lastingOf = new WeakMap<ObservedProcess, LastingFiles>();
 
 /** Collects the file observations of one task's calls. */
 export class TaskWatch {
   readonly #rules: WatchRules;
   #waiting: ObservedLine[] = [];
+  /** The gaps that this task has recorded. Plans need each only once. */
+  readonly #gaps = new Set<ObservationGap>();
 
   constructor(rules: WatchRules) {
     this.#rules = rules;
@@ -68,7 +68,14 @@ export class TaskWatch {
   /** @param own - the call's arguments that are not shared with other calls */
   begin(id: number, call: Omit<CallPlace, "folder">, own: readonly unknown[]): CallWatch {
     const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, own);
-    return new CallWatch(this.#rules, { id, paths, own }, (line) => this.#waiting.push(line));
+    return new CallWatch(
+      this.#rules,
+      { id, paths, own },
+      {
+        record: (line) => void this.#waiting.push(line),
+        newGaps: (gaps) => gaps.filter((gap) => !this.#gaps.has(gap) && this.#gaps.add(gap)),
+      },
+    );
   }
 
   #pathsOf(call: CallPlace, own: readonly unknown[]): Set<string> {
@@ -102,30 +109,43 @@ interface WatchedCall {
   readonly own: readonly unknown[];
 }
 
+interface TaskRecords {
+  record(line: ObservedLine): void;
+  /** Returns the gaps that the task has not recorded yet. */
+  newGaps(gaps: readonly ObservationGap[]): ObservationGap[];
+}
+
 /** Observes the files of one attempt of a call. */
 export class CallWatch implements CallFiles {
   readonly #rules: WatchRules;
   readonly #call: WatchedCall;
-  readonly #record: (line: ObservedLine) => void;
+  readonly #task: TaskRecords;
   /** Undefined until the call starts. */
   #before: Look | undefined;
-  /** The files reported by the call's latest Python process. A call that runs out of memory gets a second process. */
-  #python: Partial<FilesLine> = {};
+  /** The files reported by the call's program or latest Python process. A call that runs out of memory gets a second. */
+  #reported: Partial<FilesLine> = {};
+  /** Whether all writes of the call are known, so that none has to be guessed. */
+  #isFullyObserved = false;
   #wroteNothing = false;
 
-  constructor(rules: WatchRules, call: WatchedCall, record: (line: ObservedLine) => void) {
+  constructor(rules: WatchRules, call: WatchedCall, task: TaskRecords) {
     this.#rules = rules;
     this.#call = call;
-    this.#record = record;
+    this.#task = task;
+  }
+
+  /** A JavaScript function may run programs too, but is not observed. */
+  get observesProgram(): boolean {
+    return this.#rules.command !== undefined && this.#rules.nativePaths !== undefined;
   }
 
   start(look?: Look): void {
-    const { folder, revision, replaces } = this.#rules;
+    const { folder, revision, replaces, countsAttempts } = this.#rules;
     if (this.#before !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
     // outputs.
     const line = { state: "started", i: this.#call.id, revision } as const;
-    if (replaces) appendObserved(folder, [line], { syncs: false });
+    if (replaces || countsAttempts) appendObserved(folder, [line], { syncs: false });
     this.#before = look ?? this.#look();
   }
 
@@ -147,7 +167,8 @@ export class CallWatch implements CallFiles {
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
     const { revision, replaces } = this.#rules;
-    if (this.#before && replaces) this.#record({ state: "untouched", i: this.#call.id, revision });
+    if (this.#before && replaces)
+      this.#task.record({ state: "untouched", i: this.#call.id, revision });
   }
 
   #look(): Look {
@@ -165,13 +186,36 @@ export class CallWatch implements CallFiles {
     return look;
   }
 
+  observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void {
+    if (this.#rules.command === undefined) return;
+    const files = records
+      ? nativeFiles(records, this.#rules)
+      : { ...noNativeFiles, gaps: [observationOff] };
+    this.#isFullyObserved = files.gaps.length === 0;
+    this.#reported = nonEmpty({
+      reads: [...files.reads, ...files.rewritten],
+      wrote: [...new Set([...files.wrote, ...logs.filter((path) => !path.startsWith("/dev/"))])],
+      changed: files.fresh,
+      gaps: this.#task.newGaps(files.gaps),
+    });
+  }
+
   observe(process: ObservedProcess, seen: ObservedFiles): void {
-    const { cwd, sources, results } = this.#rules;
+    const { cwd, sources, results, nativePaths } = this.#rules;
     const files = getOrInsert(lastingOf, process, () => new LastingFiles(cwd));
-    const others = seen.reads.filter(({ path }) => !results.some((one) => path.startsWith(one)));
+    const records = nativePaths === undefined ? undefined : seen.native;
+    const native = records ? nativeFiles(records, this.#rules) : noNativeFiles;
+    if (seen.isImport) gapsOf.set(process, records ? native.gaps : [observationOff]);
+    const gaps = [...native.gaps, ...(gapsOf.get(process) ?? [])];
+    this.#isFullyObserved = gaps.length === 0;
+    const wrote = [...new Set([...seen.writes, ...native.wrote])];
+    const written = new Set(native.wrote);
+    const isInput = (path: string) =>
+      !written.has(path) && !results.some((one) => path.startsWith(one));
+    const others = seen.reads.filter(({ path }) => isInput(path));
     const freshFiles = getOrInsert(freshOf, process, () => new FreshFiles());
     const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
-    const opened = inputs.map(({ path, stamp }): FileRead => [path, stamp]);
+    const opened = [...inputs.map(({ path, stamp }): FileRead => [path, stamp]), ...native.reads];
     const { reads, lasting } = seen.isImport
       ? { reads: [], lasting: files.addLasting(opened) }
       : files.addCall(opened, this.#call.own, seen.caches);
@@ -181,16 +225,18 @@ export class CallWatch implements CallFiles {
     const line = {
       process: files.hasAny ? process.id : undefined,
       environment: seen.environment,
-      ...nonEmpty({ reads, lasting, modules, wrote: seen.writes }),
-      ...nonEmpty({ changed: inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])) }),
+      ...nonEmpty({ reads, lasting, modules, wrote, gaps: this.#task.newGaps(gaps) }),
+      ...nonEmpty({
+        changed: [...inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])), ...native.fresh],
+      }),
     };
     // Files opened by an import are recorded separately, because they count whether or not this call
     // succeeds.
     if (seen.isImport) this.#recordFiles("failed", definedOnly(line));
     else {
-      this.#recordFiles("failed", this.#python);
-      this.#wroteNothing = seen.wroteNothing && !("reads" in this.#python);
-      this.#python = definedOnly(line);
+      this.#recordFiles("failed", this.#reported);
+      this.#wroteNothing = seen.wroteNothing && !("reads" in this.#reported);
+      this.#reported = definedOnly(line);
     }
   }
 
@@ -201,11 +247,11 @@ export class CallWatch implements CallFiles {
     if (before === undefined) return;
     const { revision, replaces } = this.#rules;
     const { changed, ...others } = before.size === 0 ? {} : this.#compare(before, this.#look());
-    const all = [...new Set([...(changed ?? []), ...(this.#python.changed ?? [])])];
-    const files = { ...this.#python, ...others, ...nonEmpty({ changed: all }) };
+    const all = [...new Set([...(changed ?? []), ...(this.#reported.changed ?? [])])];
+    const files = { ...this.#reported, ...others, ...nonEmpty({ changed: all }) };
     this.#recordFiles(hasSucceeded ? "succeeded" : "failed", files);
     if (!hasSucceeded && replaces && this.#wroteNothing) {
-      this.#record({ state: "untouched", i: this.#call.id, revision });
+      this.#task.record({ state: "untouched", i: this.#call.id, revision });
     }
   }
 
@@ -224,13 +270,16 @@ export class CallWatch implements CallFiles {
       if (this.#call.paths.has(path) && (stamp.ctimeMs ?? 0) >= sinceMs) named.push([path, stamp]);
     }
     const appeared = [...after].flatMap(([path, now]) => (now && !before.get(path) ? path : []));
-    return nonEmpty({ named, changed, appeared });
+    if (!this.#isFullyObserved) return nonEmpty({ named, changed, appeared });
+    // The files that the call wrote are known, so somebody else has made the other changes. New folders are
+    // not among the records.
+    return nonEmpty({ named, appeared: appeared.filter((path) => after.get(path) === "folder") });
   }
 
   #recordFiles(state: FilesLine["state"], files: Partial<FilesLine>): void {
-    const { revision, cwd } = this.#rules;
-    if (Object.keys(files).length === 0) return;
-    this.#record({ ...files, state, i: this.#call.id, revision, cwd });
+    const { revision, cwd, countsAttempts } = this.#rules;
+    if (Object.keys(files).length === 0 && !countsAttempts) return;
+    this.#task.record({ ...files, state, i: this.#call.id, revision, cwd });
   }
 }
 

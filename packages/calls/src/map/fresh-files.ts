@@ -1,4 +1,4 @@
-// Decides whether a file that Python has read is "fresh": written during the same call, like a child
+// Decides whether a file that a call has read is "fresh": written during the same call, like a child
 // process's scratch file. This relies on the ctime, which comes from the file server's clock and may be in
 // whole seconds. In doubt, a file is not fresh. It then remains an input, and at worst results are
 // recomputed.
@@ -53,7 +53,7 @@ interface OpenedFile {
   readonly isFresh: boolean;
 }
 
-/** Follows the reads of one Python process. */
+/** Follows the reads of one Python process, or of the programs that one thread runs. */
 export class FreshFiles {
   /** The clock of the run folder's file system, the only place where we may write a probe. Null if probing failed. */
   #clock: FileClock | null | undefined;

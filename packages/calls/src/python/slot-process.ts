@@ -17,6 +17,7 @@ import { GroupGuard, ProcessGroup } from "../command/process-group.js";
 import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
+import { ObservedStart } from "../observe/observed-start.js";
 import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
 import { ProcessGrowth } from "./process-growth.js";
 
@@ -36,6 +37,8 @@ export interface PythonSpec {
   /** The slots and memory that the map has requested for each call. */
   readonly slots?: number | undefined;
   readonly memoryBytes?: number | undefined;
+  /** Whether the process runs with the library that records the files of compiled code. */
+  readonly observes?: boolean | undefined;
 }
 
 /** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
@@ -122,6 +125,7 @@ class SlotProcess implements ObservedProcess {
   #startMs: number;
   #spec: PythonSpec;
   readonly #python: CallProcess;
+  readonly #observed: ObservedStart | undefined;
   readonly #guard = GroupGuard.take();
   readonly #group: ProcessGroup | undefined;
   readonly #meter: UsageMeter;
@@ -148,10 +152,19 @@ class SlotProcess implements ObservedProcess {
     this.#context = context;
     this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
     const isUsers = runningTask() === undefined;
+    const folder = existsSync(spec.cwd) ? spec.cwd : process.cwd();
+    const env = {
+      ...process.env,
+      PYTHONUNBUFFERED: "1",
+      ACME_GUARD: this.#guard.begin(this.#graceMs),
+    };
+    if (spec.observes)
+      this.#observed = new ObservedStart({ program: spec.executable, folder, env });
     this.#python = new CallProcess({
       executable: spec.executable,
-      cwd: existsSync(spec.cwd) ? spec.cwd : process.cwd(),
-      env: { ...process.env, PYTHONUNBUFFERED: "1", ACME_GUARD: this.#guard.begin(this.#graceMs) },
+      cwd: folder,
+      env: { ...env, ...this.#observed?.variables },
+      records: this.#observed?.variables.ACME_FILE_RECORDS,
       onOutput: (bytes) =>
         isUsers ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
     });
@@ -175,6 +188,7 @@ class SlotProcess implements ObservedProcess {
     const isAlike =
       spec.executable === this.#spec.executable &&
       spec.cwd === this.#spec.cwd &&
+      spec.observes === this.#spec.observes &&
       gracePeriodMs === this.#graceMs &&
       callVariablesText() === this.#variables &&
       packagesOf(this.#spec).every((name) => packagesOf(spec).includes(name));
@@ -317,7 +331,15 @@ class SlotProcess implements ObservedProcess {
   /** Reports the files that Python used. A crashed process reports none, and may have written to any file. */
   #reportFiles(isImport: boolean): void {
     const none = { reads: [], writes: [], modules: [], wroteNothing: false };
-    this.#context.files?.observe(this, { ...none, ...this.#python.files, isImport });
+    const { files } = this.#python;
+    // Python passes on the library's records after each call, unless it runs without the library.
+    const native =
+      files?.records !== undefined
+        ? this.#observed?.relayed(files.records, files.times)
+        : isImport
+          ? this.#observed?.read()
+          : undefined;
+    this.#context.files?.observe(this, { ...none, ...files, native, isImport });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
     }
@@ -388,6 +410,7 @@ class SlotProcess implements ObservedProcess {
       this.#python.close();
       await stop();
       this.#guard.release();
+      this.#observed?.close();
       this.#release?.();
     })();
     return this.#ended;

@@ -54,7 +54,9 @@ interface ProcessFiles {
     readonly path: string;
     readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
   }[];
-  /** When the request began and ended. Present only together with `reads`. */
+  /** The records of the preloaded library that concern the user's files. Always present after the import. */
+  readonly records?: string;
+  /** When the request began and ended. Present only together with `reads` or `records`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
@@ -79,6 +81,8 @@ interface CallProcessOptions {
   readonly executable: string;
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
+  /** The file to which the preloaded library writes, if the process is started with it. */
+  readonly records?: string | undefined;
   /** Receives the process's stdout and stderr, unless it is attached. */
   readonly onOutput?: ((bytes: Buffer) => void) | undefined;
   /** Whether to debug: the process shares the terminal, opens pdb on exceptions, and returns `repr` strings. */
@@ -113,6 +117,7 @@ const parsed = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(byte
 export class CallProcess {
   readonly #executable: string;
   readonly #isAttached: boolean;
+  readonly #records: string | undefined;
   readonly #child: PythonChild;
   readonly #answers: Uint8Array[] = [];
   #wake = (): void => {};
@@ -142,7 +147,8 @@ export class CallProcess {
   /** The previous call's arguments, which Python still has. */
   #sent: readonly unknown[] = [];
 
-  constructor({ executable, cwd, env, onOutput, isAttached = false }: CallProcessOptions) {
+  constructor({ executable, cwd, env, records, onOutput, isAttached = false }: CallProcessOptions) {
+    this.#records = records;
     this.#executable = executable;
     this.#isAttached = isAttached;
     this.#output = new CallOutput((bytes) => onOutput?.(bytes));
@@ -200,6 +206,7 @@ export class CallProcess {
       by_name: keywordRule(),
       isAttached: this.#isAttached,
       marker: this.#output.marker,
+      records: this.#records,
     };
     this.takesBatches = (await this.#ask({ ...served, ...rules, op: "load" })) === true;
   }

@@ -11,8 +11,11 @@ export interface FileGroup {
    * - `needed`: it is declared with `needs`.
    * - `code`: it is not a script, but is named by a command's constant arguments or loaded with the
    *   function.
+   * - `mentioned`: its name merely occurs in a batch script. A change never blocks a resume.
    */
-  readonly kind: "named" | "folder" | "needed" | "code";
+  readonly kind: "named" | "folder" | "needed" | "code" | "mentioned";
+  /** Set if every call has this group, although each may use only some of its files. */
+  readonly isCommon?: true;
   readonly files: readonly string[];
   /** For a folder or glob, the key under which its list of file names is versioned. */
   readonly listing?: string | undefined;
@@ -31,6 +34,10 @@ export interface FileFacts {
   readonly activeUntilMs: number;
   /** Whether the user has excluded an observed file, or one in a folder. */
   readonly isIgnored: (path: string) => boolean;
+  /** The files that are compared as code, whether or not a call was seen to read them. */
+  readonly code?: ReadonlySet<string>;
+  /** Whether a result is a program's, and every file that it read is known. */
+  readonly isFullyObserved?: (result: Pick<Fingerprint, "revision" | "endedMs">) => boolean;
 }
 
 /** A result, and the files that its call names. */

@@ -9,6 +9,7 @@ import {
   type FileVersion,
   hasSameContent,
   hasSameSizeAndTime,
+  isUntouched,
   wasAbsent,
 } from "./file-versions.js";
 import type { ObservedCall } from "./observations.js";
@@ -19,14 +20,22 @@ export interface FileChange {
   readonly path: string;
   /** If true, the change blocks a resume without `update`. Otherwise it only causes a warning. */
   readonly isStrict: boolean;
+  /**
+   * If true, the change never blocks a resume, not even of a map that treats all other changes strictly.
+   * Earlier releases did not know these files, and accepted the resume.
+   */
+  readonly onlyWarns?: boolean;
 }
+
+/** `isOfListing` is set if the file was added to a folder or glob, or removed from it. */
+type GroupChange = FileChange & { readonly isOfListing?: boolean };
 
 export class Fingerprints {
   /** Input files of existing results that have since been deleted. */
   readonly vanished = new Set<string>();
   readonly outputs: RunOutputs;
   readonly #facts: FileFacts;
-  readonly #ofGroups = new Map<FileGroup, Map<number, readonly FileChange[]>>();
+  readonly #ofGroups = new Map<FileGroup, Map<number, readonly GroupChange[]>>();
   readonly #ofProcesses = new Map<readonly FileRead[], readonly number[]>();
   readonly #behindCaches = new Map<string, readonly string[]>();
   readonly #ofModules = new Map<number, string | undefined>();
@@ -39,7 +48,8 @@ export class Fingerprints {
   /** Whether a file of a group is a dependency. */
   counts(path: string, { kind }: FileGroup): boolean {
     if (kind === "needed") return true;
-    return !this.outputs.has(path) && (kind !== "folder" || !this.#facts.isIgnored(path));
+    const isIgnorable = kind === "folder" || kind === "mentioned";
+    return !this.outputs.has(path) && !(isIgnorable && this.#facts.isIgnored(path));
   }
 
   /** A fast check for the common case: the call has no observations, and every file that it names is untouched. */
@@ -54,27 +64,47 @@ export class Fingerprints {
 
   /** Returns a data file that has changed since this result was computed, preferring a strict change. */
   fileChange(print: Fingerprint): FileChange | undefined {
-    const groups = print.groups.filter(({ kind }) => kind !== "code");
-    const named = this.#namedChange({ ...print, groups });
-    const observed = this.#facts.observations.of(print.id, print.revision);
-    if (named !== undefined || observed === undefined) return named;
+    const ofKinds = (...kinds: FileGroup["kind"][]) => {
+      return { ...print, groups: print.groups.filter(({ kind }) => kinds.includes(kind)) };
+    };
+    const data = ofKinds("named", "folder", "needed");
+    const change = this.#namedChange(data) ?? this.#readChange(data, false);
+    if (change !== undefined) return change;
+    const { path } = this.#readChange(data, true) ?? this.#namedChange(ofKinds("mentioned")) ?? {};
+    return path === undefined ? undefined : { path, isStrict: false, onlyWarns: true };
+  }
+
+  /** @param isNative - whether to look at the files that only the preloaded library saw, or at the others */
+  #readChange({ id, revision, groups }: Fingerprint, isNative: boolean): FileChange | undefined {
+    const observed = this.#facts.observations.of(id, revision);
+    if (observed === undefined) return undefined;
     const isNamed = (path: string) => groupNaming(path, groups) !== undefined;
-    const own = observed.reads.find((read) => this.#hasChanged(read, observed, isNamed))?.[0];
-    const path = own ?? this.#lastingChange(observed) ?? this.#changeBehindCache(observed);
+    const own = observed.reads.find(
+      (read) => isNativeRead(read) === isNative && this.#hasChanged(read, observed, isNamed),
+    );
+    const path =
+      own?.[0] ??
+      this.#lastingChange(observed, isNative) ??
+      this.#changeBehindCache(observed, isNative);
     return path === undefined ? undefined : { path, isStrict: false };
   }
 
   /** Like `fileChange`, for files that count as code, such as a command's configuration. */
   codeChange(print: Fingerprint): FileChange | undefined {
     const groups = print.groups.filter(({ kind }) => kind === "code");
-    return groups.length === 0 ? undefined : this.#namedChange({ ...print, groups });
+    return this.#namedChange({ ...print, groups });
   }
 
-  #namedChange({ id, revision, groups }: Fingerprint): FileChange | undefined {
-    const atStart = new Map(this.#facts.observations.of(id, revision)?.named);
+  #namedChange(print: Fingerprint): FileChange | undefined {
+    const { id, revision, groups } = print;
+    if (groups.length === 0) return undefined;
+    const { named = [] } = this.#facts.observations.of(id, revision) ?? {};
+    const atStart = new Map(named.map(([path, version]) => [path, version]));
+    const isOthers = this.#ofOtherCalls(print);
     let first: FileChange | undefined;
     for (const group of groups) {
       for (const change of this.#changesIn(group, revision)) {
+        if (!change.isOfListing && isOthers(change.path, group)) continue;
         const read = atStart.get(change.path);
         // Ignore a change that happened before the call started.
         if (read !== undefined && !this.#differs(change.path, read)) continue;
@@ -88,18 +118,31 @@ export class Fingerprints {
     // The call may have read an edit that was undone later.
     for (const [path, read] of atStart) {
       const group = groupNaming(path, groups);
-      if (group && this.counts(path, group) && this.#differs(path, read)) {
-        return { path, isStrict: false };
-      }
+      if (!group || !this.counts(path, group) || isOthers(path, group)) continue;
+      if (this.#differs(path, read)) return { path, isStrict: false };
     }
     return undefined;
   }
 
-  #changesIn(group: FileGroup, revision: number): readonly FileChange[] {
+  /**
+   * Returns a test for whether a file that all calls name is the input of other calls only. A file that no
+   * call has opened still counts for all, because a script may test its size or its age.
+   */
+  #ofOtherCalls(print: Fingerprint): (path: string, group: FileGroup) => boolean {
+    const { observations, isFullyObserved } = this.#facts;
+    let own: ReadonlySet<string> | undefined;
+    return (path, { isCommon }) => {
+      if (!isCommon || !observations.opened.has(path) || !isFullyObserved?.(print)) return false;
+      own ??= new Set(observations.of(print.id, print.revision)?.reads.map(([one]) => one));
+      return !own.has(path);
+    };
+  }
+
+  #changesIn(group: FileGroup, revision: number): readonly GroupChange[] {
     const find = () => {
       const changes = group.files.flatMap((path) => this.#changeOf(path, group, revision) ?? []);
       const ofListing = this.#listingChange(group, revision);
-      return ofListing === undefined ? changes : [...changes, ofListing];
+      return ofListing === undefined ? changes : [...changes, { ...ofListing, isOfListing: true }];
     };
     if (group.listing === undefined && group.files.length === 1) return find();
     const byRevision = getOrInsert(this.#ofGroups, group, () => new Map());
@@ -147,12 +190,18 @@ export class Fingerprints {
 
   /** @param isNamed - whether an argument names the file, in which case the user cannot ignore it */
   #hasChanged(
-    [path, version]: FileRead,
+    [path, version, how]: FileRead,
     { revision }: ObservedCall,
     isNamed?: (path: string) => boolean,
   ): boolean {
-    const { observations, present, isIgnored } = this.#facts;
+    const { observations, present, isIgnored, code } = this.#facts;
     if (this.outputs.isScratch(path) || (isIgnored(path) && !isNamed?.(path))) return false;
+    if (how !== undefined && (code?.has(path) || this.#hasOnlyNewMode(path, version))) return false;
+    if (how === "rewritten") {
+      // A table that several calls update is an output. So is a file that was deleted after its use.
+      const isOutput = observations.sharedOutputs.has(path) || !present.get(path);
+      return !isOutput && this.#differs(path, version);
+    }
     if (!observations.wrote.has(path)) return this.#differs(path, version);
     // The file is a cache written by calls, perhaps by several at once. Only a write after they ended is a
     // change.
@@ -160,18 +209,31 @@ export class Fingerprints {
     return isLater && this.#differs(path, version);
   }
 
+  /** Whether only a file's ctime changed while calls ran, as after their `chmod +x` or `ln`. */
+  #hasOnlyNewMode(path: string, before: FileStamp): boolean {
+    const now = this.#facts.present.get(path);
+    const isDuringRun = (now?.ctimeMs ?? 0) <= this.#facts.activeUntilMs;
+    return isDuringRun && isUntouched({ ...before, ctimeMs: undefined }, now);
+  }
+
   /**
    * Returns a changed file that an earlier call of the same process loaded, unless this call opened or
    * wrote it itself.
    */
-  #lastingChange(call: ObservedCall, own: readonly FileRead[] = call.reads): string | undefined {
+  #lastingChange(
+    call: ObservedCall,
+    isNative: boolean,
+    own: readonly FileRead[] = call.reads,
+  ): string | undefined {
     for (const [ofProcess, count] of call.lasting) {
       const changed = getOrInsert(this.#ofProcesses, ofProcess, () =>
         ofProcess.flatMap((read, at) => (this.#hasChanged(read, call) ? at : [])),
       );
       for (const at of changed) {
         if (at >= count) break;
-        const [path] = ofProcess[at] as FileRead;
+        const read = ofProcess[at] as FileRead;
+        const [path] = read;
+        if (isNativeRead(read) !== isNative) continue;
         if (!own.some(([one]) => one === path) && !call.outputs.includes(path)) return path;
       }
     }
@@ -182,12 +244,17 @@ export class Fingerprints {
    * Finds an indirect change: a call that reads a cache file also depends on the lasting files of the call
    * that wrote it.
    */
-  #changeBehindCache(call: ObservedCall): string | undefined {
+  #changeBehindCache(call: ObservedCall, isNative: boolean): string | undefined {
     const { observations, isIgnored } = this.#facts;
-    for (const [path] of observations.wrote.size === 0 ? [] : call.reads) {
+    for (const read of observations.wrote.size === 0 ? [] : call.reads) {
+      const [path] = read;
       if (!observations.wrote.has(path) || isIgnored(path)) continue;
-      const changed = getOrInsert(this.#behindCaches, path, () =>
-        this.outputs.writersOf(path).flatMap((writer) => this.#lastingChange(writer, []) ?? []),
+      if (isNativeRead(read) && !isNative) continue;
+      const ofWriter = (writer: ObservedCall) =>
+        this.#lastingChange(writer, false, []) ??
+        (isNative && this.#lastingChange(writer, true, []));
+      const changed = getOrInsert(this.#behindCaches, `${isNative} ${path}`, () =>
+        this.outputs.writersOf(path).flatMap((writer) => ofWriter(writer) || []),
       );
       if (changed.length > 0) return changed[0];
     }
@@ -210,6 +277,8 @@ export class Fingerprints {
     return changed?.[0];
   }
 }
+
+const isNativeRead = ([, , how]: FileRead): boolean => how !== undefined;
 
 const groupNaming = (path: string, groups: readonly FileGroup[]): FileGroup | undefined =>
   groups.find(({ kind, files }) => kind !== "folder" && files.includes(path));

@@ -5,6 +5,7 @@ import {
   anyCall,
   type FileRead,
   type FilesLine,
+  type ObservationGap,
   type ObservedLine,
   type PythonEnvironment,
 } from "./observed-lines.js";
@@ -39,12 +40,23 @@ export class Observations {
   readonly changed = new Map<string, Changes>();
   /** Files that several calls of one revision have written, such as a log. */
   readonly commonOutputs = new Set<string>();
+  /** Files that several calls have written, in any revisions and attempts. */
+  readonly sharedOutputs = new Set<string>();
+  /** Files that a program has opened for reading, also in an attempt that failed. */
+  readonly opened = new Set<string>();
+  /** By revision: what was not observed. */
+  readonly gaps = new Map<number, Set<ObservationGap>>();
+  readonly #firstWriters = new Map<string, number>();
+  /** By revision: the attempts that have recorded their start, less those that have recorded their files. */
+  readonly #unfinished = new Map<number, number>();
   readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
   readonly #lasting = new Map<string, FileRead[]>();
   /** The number of attempts that may have written files, by call number and revision. */
   readonly #starts = new Map<number, Map<number, number>>();
 
   add(line: ObservedLine): void {
+    const change = line.state === "started" ? 1 : line.i < 0 ? 0 : -1;
+    this.#unfinished.set(line.revision, (this.#unfinished.get(line.revision) ?? 0) + change);
     if ("cwd" in line) {
       this.#addFiles(line);
       return;
@@ -58,7 +70,12 @@ export class Observations {
 
   #addFiles(line: FilesLine): void {
     const { i, revision, process, wrote = [], appeared = [], changed = [] } = line;
-    for (const path of wrote) this.wrote.add(path);
+    for (const path of wrote) {
+      this.wrote.add(path);
+      if (getOrInsert(this.#firstWriters, path, () => i) !== i) this.sharedOutputs.add(path);
+    }
+    for (const gap of line.gaps ?? []) getOrInsert(this.gaps, revision, () => new Set()).add(gap);
+    for (const [path, , how] of line.reads ?? []) if (how) this.opened.add(path);
     for (const path of appeared) this.appeared.add(path);
     for (const path of changed) this.#addChange(path, line);
     this.#addCode(line);
@@ -112,7 +129,15 @@ export class Observations {
     );
   }
 
-  /** Each version of a file that Python has opened for some call. */
+  /**
+   * Whether an attempt was killed before it could record its files. This is known only if every attempt
+   * records its start and its end.
+   */
+  hasLostAttempts(revision: number): boolean {
+    return (this.#unfinished.get(revision) ?? 0) > 0;
+  }
+
+  /** Each version of a file that was opened for some call. */
   *reads(): Generator<FileRead> {
     for (const { reads } of this.calls.values()) yield* reads;
     for (const reads of this.#lasting.values()) yield* reads;

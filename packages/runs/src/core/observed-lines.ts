@@ -1,8 +1,14 @@
 // The types of the observations that workers record, as one line of JSON each, before they publish results.
 import type { FileStamp } from "./file-versions.js";
 
-/** A file that was read, and its version at that moment. */
-export type FileRead = readonly [path: string, version: FileStamp];
+/**
+ * A file that was read, and its version at that moment. `native` means that only the preloaded library saw
+ * it. So does `rewritten`, but the call then changed or removed the file, and the version is the one it left.
+ */
+export type FileRead = readonly [path: string, version: FileStamp, how?: "native" | "rewritten"];
+
+/** Says what was not observed and why, as in `srun starts programs elsewhere`. */
+export type ObservationGap = string;
 
 /** A Python installation, with the packages that a process has imported. */
 export interface PythonEnvironment {
@@ -33,7 +39,7 @@ export interface FilesLine extends OfCall {
   readonly cwd: string;
   /** Files named by the call that may have changed between planning and its start. */
   readonly named?: readonly FileRead[];
-  /** Files that Python opened during the call. */
+  /** Files that were opened for reading during the call. */
   readonly reads?: readonly FileRead[];
   /** The id of the Python process that ran the call. A process's lines are in call order. */
   readonly process?: string | undefined;
@@ -48,6 +54,8 @@ export interface FilesLine extends OfCall {
   readonly appeared?: readonly string[];
   /** Files that changed while the call ran, whether or not the call changed them. */
   readonly changed?: readonly string[];
+  /** Why some files of this call, or of later calls in its task, may be missing here. */
+  readonly gaps?: readonly ObservationGap[];
 }
 
 export type ObservedLine = StartLine | FilesLine;

@@ -44,6 +44,8 @@ export interface DesiredState {
   /** By position, the declared outputs of calls that were removed earlier and are in the inputs again. */
   readonly products: ReadonlyMap<number, readonly string[]>;
   readonly update: boolean;
+  /** With `update`: results that a plain resume would keep with a warning about a file are kept so too. */
+  readonly isRepeat?: boolean | undefined;
   readonly acceptsNewCode: boolean;
   /**
    * If true, any changed file blocks a resume without `update`, even one that would normally only cause a

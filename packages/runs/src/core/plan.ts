@@ -43,6 +43,8 @@ interface Staleness {
    * rejects that change itself.
    */
   readonly unheeded: "blocks" | "warns" | "silent";
+  /** See {@link FileChange}. */
+  readonly onlyWarns?: boolean | undefined;
 }
 
 class Planner {
@@ -159,8 +161,9 @@ class Planner {
     this.#changesResults = true;
   }
 
-  #actsOn({ of }: Staleness): boolean {
-    const { update, acceptsNewCode } = this.#desired;
+  #actsOn({ of, onlyWarns }: Staleness): boolean {
+    const { update, acceptsNewCode, isRepeat } = this.#desired;
+    if (isRepeat && onlyWarns) return false;
     return of === "forced" || (update && !(of === "code" && acceptsNewCode));
   }
 
@@ -206,10 +209,11 @@ class Planner {
     return path ? [...ofFile, this.#changeOf("code", { path, isStrict: false })] : ofFile;
   }
 
-  #changeOf(of: Staleness["of"], { path, isStrict }: FileChange): Staleness {
+  #changeOf(of: Staleness["of"], { path, isStrict, onlyWarns }: FileChange): Staleness {
     return {
       of,
-      unheeded: isStrict || this.#desired.isStrict ? "blocks" : "warns",
+      onlyWarns,
+      unheeded: isStrict || (this.#desired.isStrict && !onlyWarns) ? "blocks" : "warns",
       reason: `${this.#desired.shown(path)} changed`,
     };
   }
@@ -242,7 +246,7 @@ class Planner {
         // probably wrote it.
         const isFirst =
           latest === undefined &&
-          (hasNoFileTable || group.listing !== undefined || group.kind === "needed");
+          (hasNoFileTable || group.listing !== undefined || /needed|mentioned/.test(group.kind));
         // Record an accepted change to a code file, so that the next resume does not refuse it again.
         const isUsed = isPending || (group.kind === "code" && latest !== undefined);
         if (isUsed || isFirst) newVersions.add(path);
@@ -260,7 +264,7 @@ class Planner {
       [...this.#groups.keys()].flatMap(({ kind, files }) =>
         (kind === "needed") === isNeeded ? files : [],
       );
-    // Files that Python opened need no warning either, because the version that it read is known.
+    // Files that calls were seen to open need no warning either, because the version that they read is known.
     const settled = new Set([
       ...filesOf(true),
       ...Array.from(observations.reads(), ([path]) => path),

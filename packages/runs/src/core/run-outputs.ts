@@ -1,6 +1,6 @@
 // Distinguishes files that a run writes from files that a person edited during the run. Python functions
-// report their writes. For JavaScript functions and programs, we know only which of the files in a call's
-// arguments changed while the call ran.
+// and observed programs report their writes. For JavaScript functions and other programs, we know only which
+// of the files in a call's arguments changed while the call ran.
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import type { FileGroup, Fingerprint } from "./file-facts.js";
 import type { Observations, ObservedCall } from "./observations.js";

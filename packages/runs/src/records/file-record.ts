@@ -20,6 +20,12 @@ import type { StoredRun } from "./run-file.js";
 export interface WatchedFiles {
   /** When the files were checked before the calls started. A file unchanged since then has a recorded version. */
   readonly lookedMs: number;
+  /** Since when programs and compiled libraries are observed. Undefined in a run of an earlier release. */
+  readonly observedSinceMs?: number | undefined;
+  /** Set if the user has turned that observation off for the accepted plan. */
+  readonly isObservingOff?: true | undefined;
+  /** Set for a program if many of its calls share a folder or glob, in which a killed call may leave files. */
+  readonly countsAttempts?: true | undefined;
   /** Files that all calls name, and that each call checks. Empty if there are too many. */
   readonly shared: readonly string[];
   /** Folders that a call scans if it names them. Folders that many calls name are excluded. */

@@ -53,8 +53,8 @@ function moved(line: ObservedLine, moveFrom: (cwd: string) => Move | undefined):
   if (!("cwd" in line)) return line;
   const move = moveFrom(line.cwd);
   if (move === undefined) return line;
-  const pairs = <T>(all: readonly (readonly [string, T])[] = []) =>
-    all.map(([path, version]) => [move(path), version] as const);
+  const pairs = <T extends readonly unknown[]>(all: readonly (readonly [string, ...T])[] = []) =>
+    all.map(([path, ...rest]) => [move(path), ...rest] as const);
   const paths = (all: readonly string[] = []) => all.map(move);
   return {
     ...line,

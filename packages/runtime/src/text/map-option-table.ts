@@ -335,6 +335,13 @@ const reruns = {
     python: "ignore",
     check: "patterns",
   },
+  observe: {
+    flag: "--no-observe",
+    help: "do not preload the library that sees which files programs open",
+    python: "observe",
+    check: "boolean",
+    kept: true,
+  },
   redo: {
     target: "resume",
     flag: "--redo <calls>",

@@ -30,6 +30,7 @@ const keywords: Record<string, string> = {
   "--allocation": "allocation=True",
   "--dry-run": "plan()",
   "--local": "local=True",
+  "--no-observe": "observe=False",
   "--output memory": "write_worker_results=False",
   "--pack": "pack=True",
   "--update": "update=True",

@@ -32,6 +32,7 @@ import {
   type MapDefinition,
   storageRules,
 } from "../options/compute-options.js";
+import { wantsObservation } from "../rerun/observation.js";
 import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
 
 type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHere">;
@@ -155,6 +156,7 @@ export function pythonSpecOf(
     callsPerProcess: options.callsPerProcess,
     slots,
     memoryBytes,
+    observes: options.output !== "memory" && options.output !== "none" && wantsObservation(options),
   };
 }
 

@@ -149,10 +149,15 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly onProgress?: ((progress: MapProgress) => void) | undefined;
   /**
    * Patterns of files to exclude from dependency tracking, such as `"cache/"` or `"*.log"`. They apply to
-   * files that Python opens and files in input folders, but never to code, arguments or `needs`. They are
+   * files that calls open and files in input folders, but never to code, arguments or `needs`. They are
    * stored with the run.
    */
   readonly ignore?: string | readonly string[] | undefined;
+  /**
+   * Whether programs and Python processes run with a preloaded library that records the files they open, so
+   * that an update notices changes to them. Default: the setting `map.observe`, else true.
+   */
+  readonly observe?: boolean | undefined;
   /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
   /** Whether to print status messages and a progress bar to stderr; default true. */
@@ -315,6 +320,8 @@ export interface ResumeOptions {
   readonly plan?: boolean | undefined;
   /** The `taskId`s of calls to recompute even if they are up to date. */
   readonly redo?: readonly number[] | undefined;
+  /** @internal With `update` or `plan`: keeps the results that a plain resume would keep with a warning about a file. */
+  readonly isRepeat?: boolean | undefined;
 }
 
 /** How the results of a map are stored; see {@link ComputeMapOptions.output}. */

@@ -133,6 +133,10 @@ function optionTexts(options: Given, names: readonly (keyof Given)[], given: Giv
       return `${spell(name)} '{${value.column}}' (the stored values; acme map reads the table again)`;
     }
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
+    if (name === "observe")
+      return value
+        ? spell("observe: true", "observation")
+        : spell("observe: false", "--no-observe");
     if (name === "allocation") return spell("allocation: true", "--allocation");
     // Flags and Python's keywords take seconds.
     const isSeconds =

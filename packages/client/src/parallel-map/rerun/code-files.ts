@@ -25,6 +25,8 @@ export interface CodeFiles {
   readonly folders: readonly string[];
   /** The globs in a batch script. Their matches are input of all calls, like the files of a folder. */
   readonly globs?: ScriptFiles["globs"] | undefined;
+  /** Other files whose names occur in a batch script. */
+  readonly mentioned?: ScriptFiles["mentioned"];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
 }

@@ -51,6 +51,8 @@ export interface Comparison {
   readonly codeFiles: CodeFiles;
   readonly record: FileRecord;
   readonly files: RunFiles;
+  /** The newest result of each call, by its number. */
+  readonly results: ReadonlyMap<number, StoredResult>;
   /** When the files were inspected. */
   readonly lookedMs: number;
   /** The error to throw if the run cannot continue without an update. */
@@ -66,7 +68,7 @@ const newestOf = (calls: readonly CallState[]): Map<number, StoredResult> =>
 export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   const { map, state, hashElsewhere } = given;
   const { storedRun, journal } = state;
-  const { update, plan: isDryRun, acceptNewCode = false } = map.options.resume ?? {};
+  const { update, plan: isDryRun, acceptNewCode = false, isRepeat } = map.options.resume ?? {};
   const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
   const now = pickledOf(map.fn);
   const before = now && (await storedPickled(storedRun));
@@ -109,6 +111,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     calls,
     code: code.ofPlan,
     update: updates,
+    isRepeat,
     acceptsNewCode: acceptNewCode,
     // Treat changes strictly in two cases. With a Python map, a notebook's next cell would use the results
     // despite a warning. With a batch script, a changed file may change what every array index means.
@@ -132,6 +135,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     record,
     files,
     lookedMs,
+    results,
     refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planUpdate),
     planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, asked),
   };

@@ -3,7 +3,7 @@
 // group is inspected once. The plan decides whether they have changed.
 
 import { hash } from "node:crypto";
-import { join, relative } from "node:path";
+import { basename, join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type FilePattern, filesNamedBy, filesOf, tinyglobby } from "@acme/calls";
 import {
@@ -41,7 +41,16 @@ interface Looking {
   readonly survey: FileSurvey;
   readonly observations: Observations;
   /** Scripts and their data count as code, even if a call's arguments name them. */
-  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs">;
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs" | "mentioned">;
+}
+
+/** The calls that have run since the unwatched files were last checked. */
+interface EndedCalls {
+  /** Changes after this time are ignored, since no call was running. */
+  readonly untilMs: number;
+  readonly calls: number;
+  /** Whether the files that they wrote were observed. */
+  readonly writes: "known" | "known unless killed" | "unknown";
 }
 
 /**
@@ -84,6 +93,8 @@ export class Dependencies {
   readonly #own = new Map<number, readonly FileGroup[]>();
   /** The group for each path. The value is undefined for a folder that is not watched. */
   readonly #ofPath = new Map<string, FileGroup | undefined>();
+  /** The listings of the groups that hold the matches of globs. */
+  readonly #ofGlobs = new Set<string>();
   readonly #ofPattern = new Map<string, FileGroup>();
   #folderRoom: number = rerunLimits.folderFiles;
 
@@ -134,12 +145,17 @@ export class Dependencies {
   #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
     const { survey, code } = this.#looking;
     const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
+    const { mentioned = [] } = code;
+    for (const path of mentioned) survey.lookAt(path);
     const groups: FileGroup[] = [
       { kind: "code", files: code.data.filter((path) => survey.lookAtNamed(path)) },
       { kind: "named", files },
+      { kind: "mentioned", files: mentioned },
     ];
     const folders = named.filter(({ kind }) => kind === "folder");
-    return [...groups.filter((group) => group.files.length > 0), ...folders];
+    const all = [...groups.filter((group) => group.files.length > 0), ...folders];
+    // A folder's group may also be a call's own, for which all its files count.
+    return all.map((group) => ({ ...group, isCommon: true }));
   }
 
   #named({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
@@ -187,6 +203,7 @@ export class Dependencies {
     return [...byFolder].flatMap(([folder, patterns]) => {
       if (this.#ofPath.get(folder) !== undefined || this.#looking.observations.appeared.has(folder))
         return [];
+      this.#ofGlobs.add(folderListing(folder));
       const names = patterns.flatMap((pattern) => globMatches(folder, pattern));
       return this.#listedGroup(folder, [...new Set(names)].sort()) ?? [];
     });
@@ -243,27 +260,38 @@ export class Dependencies {
    * The shared files and folders that each call watches. This costs one `stat` per file before and after
    * the call.
    */
-  get perCall(): Pick<WatchedFiles, "shared" | "folders"> {
-    const shared = this.#shared.flatMap(({ kind, files }) => (kind === "folder" ? [] : files));
+  get perCall(): Pick<WatchedFiles, "shared" | "folders" | "countsAttempts"> {
+    const shared = this.#shared.flatMap(({ kind, files }) =>
+      kind === "folder" || kind === "mentioned" ? [] : files,
+    );
     const folders = [...this.uses].flatMap(([{ kind, listing = "" }, uses]) =>
       kind === "folder" && uses <= rerunLimits.callsPerFolder ? listing.slice(0, -2) : [],
     );
-    return { shared: shared.length <= rerunLimits.sharedFilesPerCall ? shared : [], folders };
+    const sharesFolder = [...this.uses].some(
+      ([{ kind }, uses]) => kind === "folder" && uses > rerunLimits.callsPerFolder,
+    );
+    return {
+      shared: shared.length <= rerunLimits.sharedFilesPerCall ? shared : [],
+      folders,
+      ...(sharesFolder && commandSpec(this.#map.fn) && { countsAttempts: true }),
+    };
   }
 
-  /**
-   * Returns the changes to files that no call watched, in the form that a worker would have recorded.
-   *
-   * @param untilMs - changes after this time are ignored, since no call was running
-   */
-  unwatchedChanges(untilMs: number, calls: number): Pick<FilesLine, "appeared" | "changed"> {
-    const { record, survey } = this.#looking;
+  /** Returns the changes that calls may have made to files that no call watched, as a worker would record them. */
+  unwatchedChanges({
+    untilMs,
+    calls,
+    writes,
+  }: EndedCalls): Pick<FilesLine, "appeared" | "changed"> {
+    const { record, survey, observations } = this.#looking;
     const { table, watched } = record;
     const folders = new Set(watched?.folders.map(folderListing));
     const [appeared, changed]: [string[], string[]] = [[], []];
-    for (const [{ kind, files, listing = "" }, uses] of this.uses) {
+    for (const [group, uses] of this.uses) {
+      const { kind, files, listing = "" } = group;
       const isShared = uses === Number.POSITIVE_INFINITY;
-      const isWatched = kind === "folder" ? folders.has(listing) : !isShared || watched?.shared[0];
+      const isWatchedFile = !isShared || (kind !== "mentioned" && watched?.shared[0]);
+      const isWatched = kind === "folder" ? !isShared && folders.has(listing) : isWatchedFile;
       if (kind === "needed" || (watched !== undefined && isWatched)) continue;
       if (kind === "folder" && table.latest(listing) === undefined) {
         // Earlier releases did not record folders, so in their runs an unrecorded folder is not necessarily
@@ -271,12 +299,15 @@ export class Dependencies {
         if (watched !== undefined) appeared.push(listing.slice(0, -2));
         continue;
       }
-      const mayBeOutput = kind === "folder" && !this.#hasNewItems(files, calls);
+      // A killed call has recorded nothing, but has probably written where the others did.
+      const hasOutputs = () => files.some((path) => observations.wrote.has(path));
+      if (writes === "known" || (writes !== "unknown" && !hasOutputs())) continue;
+      const mayBeOutput = this.#outputGuess(group, calls);
       for (const path of files) {
         const before = table.latest(path);
         const now = survey.present.get(path);
         if (now === undefined || (now.ctimeMs ?? 0) > untilMs) continue;
-        if (before === undefined && mayBeOutput) appeared.push(path);
+        if (before === undefined && mayBeOutput(path)) appeared.push(path);
         else if (before !== undefined && isRewritten(before, now)) changed.push(path);
       }
     }
@@ -284,14 +315,27 @@ export class Dependencies {
   }
 
   /**
-   * Whether the files that have appeared among the inputs of a batch script are too few to be the output of its
-   * calls. Somebody has added them then, which may have shifted the indices.
+   * Returns a test for whether a file that has appeared in a group is output. Among the inputs of a batch
+   * script, somebody may have added it instead, which shifts the indices.
    */
-  #hasNewItems(files: readonly string[], calls: number): boolean {
+  #outputGuess({ kind, files, listing = "" }: FileGroup, calls: number): (path: string) => boolean {
     const { record, observations } = this.#looking;
-    const isScript = this.#isWrittenByScript !== undefined;
-    if (!isScript || files.some((path) => observations.appeared.has(path))) return false;
-    const added = files.filter((path) => record.table.latest(path) === undefined).length;
-    return added < files.length && 2 * added <= Math.max(calls, 2);
+    if (kind !== "folder" || this.#isWrittenByScript === undefined) return () => kind === "folder";
+    const isOutput = (path: string) =>
+      observations.appeared.has(path) || observations.wrote.has(path);
+    const older = files.filter((path) => record.table.latest(path) !== undefined);
+    if (older.length === 0 || files.some(isOutput)) return () => true;
+    const isFew = 2 * (files.length - older.length) <= Math.max(calls, 2);
+    if (isFew || !this.#ofGlobs.has(listing)) return () => !isFew;
+    // An output that matches the glob of the inputs is named after its input, as `a.trimmed.fq` after `a.fq`.
+    const stems = new Set(older.map((path) => basename(path).replace(/\..*/, "")));
+    return (path) => {
+      const name = basename(path);
+      const ends = Array.from(name.matchAll(/[._-]/g), ({ index }) => index);
+      const starts = [0, ...ends.map((at) => at + 1)];
+      return starts.some((start) =>
+        ends.some((end) => end > start && stems.has(name.slice(start, end))),
+      );
+    };
   }
 }

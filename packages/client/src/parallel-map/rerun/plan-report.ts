@@ -1,12 +1,20 @@
 // Presents a plan to users, as an `UpdatePlan` object and as text that also lists what is checked for
 // changes.
-import { type FileGroup, firstOf, isOlderRevision, planText, type RunFile } from "@acme/runs";
+import {
+  type FileGroup,
+  firstOf,
+  isOlderRevision,
+  planText,
+  type RunFile,
+  taskIdAt,
+} from "@acme/runs";
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pythonFacts } from "../../python/python-function.js";
 import { batchHabitWarnings } from "./batch-habits.js";
 import { shownPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
+import { gapsText, predatesObservation, whyUnobserved } from "./observation.js";
 import type { MapInFolder } from "./run-files.js";
 
 /** What an update of a run would do; returned by {@link ParallelMap.plan}. */
@@ -42,8 +50,9 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
   const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
   const habits = pending.length === 0 ? [] : batchHabitWarnings(map, compared.codeFiles);
   const warnings = [...compared.calls.warnings, ...compared.plan.warnings, ...habits];
+  const gaps = gapsOf(map, compared);
   const watched = watchedBy(map, compared);
-  const notWatched = notWatchedBy(map, compared, run);
+  const notWatched = notWatchedBy(map, compared, run, gaps);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
   const needs = spellingFor(map.options.advice)("needs");
   const counts = planText(compared.plan);
@@ -51,6 +60,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
   const unchecked = `not checked: ${notWatched.join(", ")} (declare more files with ${needs})`;
   // If an update finds no change, the user may have changed something that is not checked.
   const isUnchanged = added + outdated.size + removed + unfinished === 0;
+  const showsUnchecked = isUnchanged || (gaps !== undefined && kept > 0);
   return {
     plan: {
       kept,
@@ -63,15 +73,35 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       notWatched,
     },
     lines: [counts, checked, unchecked],
-    inUpdate: isUnchanged
-      ? { shown: [counts, unchecked], details: [checked] }
-      : { shown: [counts, ...compared.calls.warnings], details: [checked, unchecked] },
+    inUpdate: {
+      shown: [
+        counts,
+        ...(isUnchanged ? [] : compared.calls.warnings),
+        ...(showsUnchecked ? [unchecked] : []),
+      ],
+      details: [checked, ...(showsUnchecked ? [] : [unchecked])],
+    },
   };
 }
 
-/** Whether the files that calls open are recorded. This is done for Python functions, except on Dask's workers. */
-const isObserved = ({ fn, options }: MapInFolder): boolean =>
+/** Whether the map's function is Python's, and the files that it opens are recorded. On Dask's workers they are not. */
+const isObservedPython = ({ fn, options }: MapInFolder): boolean =>
   pythonFacts(fn) !== undefined && typeof options.python === "string";
+
+/** Returns why files that programs or compiled libraries open may be unknown. Undefined if they are all known. */
+function gapsOf(map: MapInFolder, { plan, files, calls, results, record }: Comparison) {
+  if (!isObservedPython(map) && commandSpec(map.fn) === undefined) return undefined;
+  const { observations } = files.facts;
+  const pending = new Set(plan.pending);
+  let earlier = 0;
+  for (let at = 0; at < plan.kept + pending.size; at++) {
+    const id = taskIdAt(calls, at);
+    const endedMs = pending.has(id) ? undefined : results.get(id)?.endedMs;
+    if (endedMs !== undefined && predatesObservation(endedMs, record.watched)) earlier += 1;
+  }
+  const kept = { observations, revisions: plan.keptRevisions, earlier };
+  return gapsText(kept, plan.pending.length > 0 ? whyUnobserved(map.options) : undefined);
+}
 
 function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
   const { observations } = files.facts;
@@ -82,6 +112,7 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
   const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
   const spec = commandSpec(map.fn);
+  const isObservedProgram = spec !== undefined && (opened > 0 || !whyUnobserved(map.options));
   const ownCode = spec === undefined || spec.script ? "code" : "the command line";
   const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
   return [
@@ -90,27 +121,37 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
     ...some(filesOf("named"), "input file"),
     ...some(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
     ...some(filesOf("needed"), "needed file"),
-    ...(isObserved(map) ? [`files that Python opens (${opened} so far)`] : []),
+    ...(isObservedPython(map) ? [`files that Python opens (${opened} so far)`] : []),
+    ...(isObservedProgram ? [`files that the program opens (${opened} so far)`] : []),
   ];
 }
 
-function notWatchedBy(map: MapInFolder, compared: Comparison, run: RunFile): string[] {
+function notWatchedBy(
+  map: MapInFolder,
+  compared: Comparison,
+  run: RunFile,
+  gaps: string | undefined,
+): string[] {
   const { files, plan, codeFiles } = compared;
   const { ignore = [] } = run;
   const hasOlder = [...plan.keptRevisions].some((revision) => isOlderRevision(run, revision));
   const isProgram = commandSpec(map.fn) !== undefined;
-  const reader = isProgram ? "the program" : "the function";
+  const isPython = isObservedPython(map);
+  const readers = isProgram ? "programs" : "programs or compiled libraries";
   const shown = (folders: ReadonlySet<string>) =>
     [...folders].map((one) => shownPath(one, map.cwd));
   const large = shown(files.dependencies.largeFolders);
   const temporary = shown(files.dependencies.temporaryFolders);
-  const lacksCode = isProgram && !commandSpec(map.fn)?.script && codeFiles.scripts.length === 0;
+  const lacksCode =
+    isProgram &&
+    gaps !== undefined &&
+    !commandSpec(map.fn)?.script &&
+    codeFiles.scripts.length === 0;
   return [
     ...(lacksCode ? ["the program's code (no script or program file was found to watch)"] : []),
-    isObserved(map)
-      ? "files that other programs or most compiled libraries open"
-      : `other files that ${reader} opens`,
-    ...(hasOlder && isObserved(map) ? ["files opened for the results of an earlier version"] : []),
+    ...(isProgram || isPython ? [] : ["other files that the function opens"]),
+    ...(gaps === undefined ? [] : [`files of ${readers} that were not observed (${gaps})`]),
+    ...(hasOlder && isPython ? ["files opened for the results of an earlier version"] : []),
     ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
     ...(temporary.length === 0 ? [] : [`temporary folders (${firstOf(temporary, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),

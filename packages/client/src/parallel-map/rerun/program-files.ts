@@ -1,5 +1,5 @@
 // Finds the code files of a command: the files named by its constant arguments, and the scripts that those
-// run. File access by programs is not traced, so this relies on reading the scripts.
+// run. They must be known before any call runs, so this relies on reading the scripts.
 
 import { basename, delimiter, dirname, resolve } from "node:path";
 import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
@@ -18,10 +18,11 @@ export function programFiles(spec: CommandSpec) {
   // An indirectly referenced script that the program writes is an output, not code.
   const sourced = [...found].filter((path) => !direct.has(path) && !written.has(path));
   const code = [...direct, ...sourced];
-  const { scripts: ofBatch = [], named: inBatch = [], globs } = spec.script?.files ?? {};
+  const { scripts: ofBatch = [], named: inBatch = [], globs, mentioned } = spec.script?.files ?? {};
   code.push(...ofBatch.filter((path) => isFile(path) && !code.includes(path)));
   return {
     globs,
+    mentioned,
     scripts: code,
     sourced,
     rewritten: code.filter((path) => written.has(path)),

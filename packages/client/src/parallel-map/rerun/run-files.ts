@@ -26,10 +26,13 @@ import {
 } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
+import { commandSpec } from "../../command/command.js";
+import { pythonFacts } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { type NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { Dependencies } from "./dependencies.js";
+import { fullyObservedIn } from "./observation.js";
 
 export type MapInFolder = MapDefinition & { readonly cwd: string };
 
@@ -55,7 +58,7 @@ interface FilesRequest {
   readonly results: ReadonlyMap<number, ResultFacts>;
   readonly record: FileRecord;
   readonly observations: Observations;
-  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs">;
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs" | "mentioned">;
   /** The latest time at which any call of the run may have been running. */
   readonly activeUntilMs: number;
   /** Whether any call has run since the unwatched files were last checked. */
@@ -110,7 +113,13 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
     dependencies,
     needed,
     unrecorded,
-    facts: { table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
+    facts: {
+      ...{ table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
+      code: new Set([...code.scripts, ...code.data]),
+      ...(commandSpec(map.fn) && {
+        isFullyObserved: fullyObservedIn(observations, record.watched),
+      }),
+    },
     ofMap: {
       groupsAt: dependencies.groupsAt,
       missingProducts: dependencies.missingProducts(hasResult),
@@ -130,7 +139,17 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
   const { map, storedRun, activeUntilMs, results, observations } = request;
   const revision = storedRun.run.revision ?? 0;
   const calls = [...results.values()].filter((result) => result.revision === revision).length;
-  const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs, calls);
+  const { watched } = request.record;
+  const isObservable = commandSpec(map.fn) !== undefined || pythonFacts(map.fn) !== undefined;
+  const isObserved =
+    isObservable && watched?.observedSinceMs !== undefined && !observations.gaps.has(revision);
+  const hasAllAttempts = watched?.countsAttempts && !observations.hasLostAttempts(revision);
+  const writes = !isObserved ? "unknown" : hasAllAttempts ? "known" : "known unless killed";
+  const { appeared = [], changed = [] } = dependencies.unwatchedChanges({
+    untilMs: activeUntilMs,
+    calls,
+    writes,
+  });
   const isFirstChange = (path: string) => {
     const seen = observations.changed.get(path)?.calls;
     if (seen === undefined) return !observations.appeared.has(path);
@@ -138,7 +157,7 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
   };
   const first = changed.filter(isFirstChange);
   // Earlier versions did not record which files their calls wrote.
-  const areEdits = 2 * first.length <= calls && request.record.watched !== undefined;
+  const areEdits = 2 * first.length <= calls && watched !== undefined;
   const edited = new Set(areEdits ? first : []);
   const line = { state: "failed", revision, cwd: map.cwd } as const;
   return [

@@ -3,7 +3,7 @@
 // changes made during the calls.
 
 import { join } from "node:path";
-import { filesOf, hashFile, readDeclared, type WatchRules } from "@acme/calls";
+import { filesOf, hashFile, observationOff, readDeclared, type WatchRules } from "@acme/calls";
 import {
   FileRecord,
   type FileStamp,
@@ -27,6 +27,7 @@ import { commandSpec } from "../../command/command.js";
 import { pythonFacts } from "../../python/python-function.js";
 import { shownPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
+import { pathsPerCall, whyUnobserved } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
@@ -109,9 +110,14 @@ export class SessionFiles {
     const ofProgram = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
     const scripts = ofProgram.filter((path) => !codeFiles.rewritten?.includes(path));
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
+    const isObservable = !isOnDask && (commandSpec(map.fn) ?? pythonFacts(map.fn)) !== undefined;
+    // Compile the library here, because the nodes may have no compiler.
+    const isOff = isObservable && hasCalls && whyUnobserved(map.options) === observationOff;
     record.watched = isOnDask
       ? undefined
       : {
+          ...(isObservable && { observedSinceMs: record.watched?.observedSinceMs ?? lookedMs }),
+          ...(isOff && { isObservingOff: true }),
           ...dependencies.perCall,
           lookedMs: hasCalls ? lookedMs : (record.watched?.lookedMs ?? lookedMs),
           scripts: scripts.map((path) => [path, survey.present.get(path) as FileStamp]),
@@ -138,6 +144,8 @@ export class SessionFiles {
       revision: storedRun.run.revision ?? 0,
       syncs: storedRun.run.fsync,
       replaces: calls.filter(({ newest }) => newest).length > this.#run.kept.size,
+      countsAttempts: watched.countsAttempts,
+      nativePaths: watched.isObservingOff ? undefined : pathsPerCall(this.#map.inputs.count),
       cwd,
       lookedMs: watched.lookedMs,
       shared: watched.shared,

@@ -1,0 +1,144 @@
+// The part of observe.c that examines a program before it is executed. A "gap" is the reason why the
+// program cannot be observed, or NULL if it can. After a gap, the program gets its environment without
+// our variables, because a loader that cannot load the library prints an error.
+
+// Also matches variants such as mpirun.openmpi, condor_submit and qemu-aarch64.
+static int is_launcher(const char *path) {
+  static const char *const launchers[] = {LAUNCHERS};
+  const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+  for (size_t at = 0; at < COUNT(launchers); at++)
+    if (STARTS_WITH(name, launchers[at]) && strchr(".-_", name[strlen(launchers[at])])) return 1;
+  return 0;
+}
+
+extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
+
+// AddressSanitizer's library aborts unless it is the first that the program loads.
+static int needs_sanitizer(int fd, const ElfW(Ehdr) *head, off_t dynamic) {
+  ElfW(Dyn) entry;
+  ElfW(Phdr) segment;
+  size_t names = 0, first = -1;
+  for (; names == 0 || first == -1UL; dynamic += sizeof entry) {
+    if (read_at(fd, &entry, sizeof entry, dynamic) != sizeof entry || entry.d_tag == DT_NULL) return 0;
+    if (entry.d_tag == DT_STRTAB) names = entry.d_un.d_ptr;
+    if (entry.d_tag == DT_NEEDED && first == -1UL) first = entry.d_un.d_val;
+  }
+  for (size_t at = 0; at < head->e_phnum; at++) {
+    read_at(fd, &segment, sizeof segment, head->e_phoff + at * sizeof segment);
+    if (segment.p_type != PT_LOAD || names - segment.p_vaddr >= segment.p_filesz) continue;
+    char name[24] = {0};
+    read_at(fd, name, sizeof name - 1, names - segment.p_vaddr + segment.p_offset + first);
+    return strstr(name, "san.so") != NULL || STARTS_WITH(name, "libclang_rt.");
+  }
+  return 0;
+}
+
+static int is_same_file(const char *one, const char *other) {
+  struct stat a, b;
+  if (strcmp(one, other) == 0) return 1;
+  return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_ino == b.st_ino && a.st_dev == b.st_dev;
+}
+
+static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
+  if (memcmp(head->e_ident, __ehdr_start.e_ident, EI_VERSION) != 0) return "architecture";
+  if (head->e_machine != __ehdr_start.e_machine) return "architecture";
+  ElfW(Shdr) table = {0};
+  char sections[1024] = {0};
+  if (head->e_shoff) read_at(fd, &table, sizeof table, head->e_shoff + head->e_shstrndx * sizeof table);
+  if (table.sh_size) read_at(fd, sections, sizeof sections, table.sh_offset);
+  // Go makes its own system calls, also to execute programs.
+  if (memmem(sections, sizeof sections, ".go.buildinfo", 13)) return "go";
+  ElfW(Phdr) segments[16];
+  char loader[256] = {0};
+  off_t dynamic = 0;
+  long count = read_at(fd, segments, sizeof segments, head->e_phoff) / (long)sizeof *segments;
+  for (long at = 0; at < count && at < head->e_phnum; at++) {
+    if (segments[at].p_type == PT_INTERP) read_at(fd, loader, sizeof loader - 1, segments[at].p_offset);
+    if (segments[at].p_type == PT_DYNAMIC) dynamic = segments[at].p_offset;
+  }
+  if (loader[0] == 0) return "static";
+  if (dynamic == 0 || !is_same_file(loader, loader_path)) return "loader";
+  return needs_sanitizer(fd, head, dynamic) ? "sanitizer" : NULL;
+}
+
+// Returns why a program cannot be observed, or NULL if it can. Linux nests four interpreters.
+static const char *program_gap(const char *path, int depth) {
+  if (is_launcher(path)) return "launcher";
+  union { ElfW(Ehdr) head; char line[257]; } start = {.line = {0}};
+  struct stat found;
+  int fd = depth > 4 ? -1 : open_unrecorded(path, O_RDONLY);
+  if (fd < 0) return "unreadable";
+  const char *gap = NULL;
+  if (depth == 0) record_file('X', AT_FDCWD, path, fd);
+  if (fstat(fd, &found) != 0 || read_at(fd, &start, 256, 0) < 0) gap = "unreadable";
+  else if (memcmp(start.line, ELFMAG, SELFMAG) == 0) {
+    int has_capabilities = syscall(SYS_fgetxattr, fd, "security.capability", NULL, 0L) > 0;
+    int is_privileged = has_capabilities || found.st_mode & (S_ISUID | S_ISGID);
+    gap = is_privileged ? "setuid" : binary_gap(fd, &start.head);
+  }
+  syscall(SYS_close, fd);
+  if (gap || !STARTS_WITH(start.line, "#!")) return gap;
+  char *interpreter = start.line + 2 + strspn(start.line + 2, " \t");
+  interpreter[strcspn(interpreter, " \t\n")] = 0;
+  return program_gap(interpreter, depth + 1);
+}
+
+static char *value_of(char *const *env, const char *name) {
+  for (; env && *env; env++)
+    if (STARTS_WITH(*env, name)) return *env + strlen(name);
+  return NULL;
+}
+
+static int is_program(const char *path) {
+  struct stat found;
+  return stat(path, &found) == 0 && S_ISREG(found.st_mode) && access(path, X_OK) == 0;
+}
+
+// As `program_gap`, but may search PATH as execvp does. Returns "" if there is no such program.
+static const char *command_gap(const char *file, int searches) {
+  if (!searches || strchr(file, '/')) return is_program(file) ? program_gap(file, 0) : "";
+  const char *folder = value_of(environ, "PATH=") ?: "/bin:/usr/bin";
+  for (size_t length;; folder += length + 1) {
+    length = strcspn(folder, ":");
+    if (length + strlen(file) >= PATH_MAX) return "";
+    char path[length + strlen(file) + 2];
+    memcpy(path, folder, length);
+    path[length] = '/';
+    strcpy(path + length + (length > 0), file);
+    if (is_program(path)) return program_gap(path, 0);
+    if (folder[length] == 0) return "";
+  }
+}
+
+static char *our_entry(const char *preload) {
+  return preload && library_path[0] ? strstr(preload, library_path) : NULL;
+}
+
+static const char *environment_gap(char *const *env) {
+  const char *records = value_of(env, RECORDS);
+  if (access(library_path, R_OK) != 0) return "library";
+  int is_intact = our_entry(value_of(env, PRELOAD)) && records && strcmp(records, records_path) == 0;
+  return is_intact ? NULL : "environment";
+}
+
+// Copies an environment without our variables. `preload` has room for that of LD_PRELOAD.
+static char *const *without_ours(char *const *env, char **copy, char *preload) {
+  char **end = copy, *value = value_of(env, PRELOAD), *ours = our_entry(value);
+  for (; env && *env; env++) {
+    if (STARTS_WITH(*env, RECORDS)) continue;
+    if (ours && *env + strlen(PRELOAD) == value) {
+      char *start = ours - (ours > value), *rest = ours + strlen(library_path);
+      if (ours == value && *rest == 0) continue;
+      strcpy(mempcpy(preload, *env, start - *env), rest + (ours == value));
+      *end++ = preload;
+    } else *end++ = *env;
+  }
+  *end = NULL;
+  return copy;
+}
+
+static size_t count_of(char *const *list) {
+  size_t count = 0;
+  while (list && list[count]) count++;
+  return count;
+}

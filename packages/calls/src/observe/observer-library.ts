@@ -1,0 +1,175 @@
+// Provides the library that records the file accesses of programs (`native/observe.c`) on this host.
+//
+// It is compiled once into the user's cache folder, from which nodes without a compiler take it. Programs
+// load a copy in local temporary space: a mapped file on NFS kills its programs if someone deletes it, and
+// would cost a request to the server for each program that starts.
+import { spawnSync } from "node:child_process";
+import { hash, randomUUID } from "node:crypto";
+import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
+import { createRequire } from "node:module";
+import { homedir, tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { cleanUpSync, entryAt, existsNow, systemCodeOf } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import { observerLimits } from "../limits.js";
+import { RecordFile, removeAbandonedRecords } from "./record-file.js";
+
+/** Programs that pass their environment to other hosts, root folders, users or loaders. */
+export const launchers: readonly string[] = [
+  ...["srun", "sbatch", "salloc", "qsub", "qrsh", "qlogin", "pbsdsh", "bsub", "blaunch", "lsrun"],
+  ...["msub", "oarsub", "oarsh", "condor", "flux", "ssh", "rsh", "pdsh", "clush"],
+  ...["mpirun", "mpiexec", "mpprun", "orterun", "orted", "prterun", "prte", "prted", "prun"],
+  ...["oshrun", "hydra", "ibrun", "aprun", "jsrun", "lrun", "charmrun"],
+  ...["apptainer", "singularity", "run-singularity", "docker", "udocker", "podman", "nerdctl"],
+  ...["enroot", "shifter", "sarus", "ch-run", "runc", "crun", "bwrap", "proot", "firejail"],
+  ...["flatpak", "snap", "systemd", "chroot", "schroot", "fakechroot", "unshare", "nsenter"],
+  ...[
+    "su",
+    "runuser",
+    "setpriv",
+    "tmux",
+    "screen",
+    "qemu",
+    "wine",
+    "wine64",
+    "valgrind",
+    "gdb",
+    "rr",
+  ],
+];
+
+const compilerOptions = [
+  ...["-O1", "-shared", "-fPIC", "-fno-delete-null-pointer-checks"],
+  // Lazy binding needs much stack, which a signal handler may lack.
+  "-Wl,-z,now",
+  `-DRECORD_BYTES=${observerLimits.recordBytes}`,
+  `-DLAUNCHERS=${launchers.map((name) => `"${name}"`).join()}`,
+];
+
+export interface ObserverLibrary {
+  readonly path: string;
+  /** A private, local folder for record files. */
+  readonly folder: string;
+}
+
+let known: ObserverLibrary | string | undefined;
+
+/** Returns the library, or a phrase that says why programs cannot be observed on this host. Never throws. */
+export function observerLibrary(): ObserverLibrary | string {
+  // A script or a cleaning job may have emptied the temporary folder.
+  if (typeof known === "object" && !existsSync(known.path)) known = undefined;
+  try {
+    known ??= findLibrary();
+  } catch (error) {
+    known = `the library cannot be stored (${systemCodeOf(error) ?? error})`;
+  }
+  return known;
+}
+
+function findLibrary(): ObserverLibrary | string {
+  if (process.platform !== "linux") return "that needs Linux";
+  // TMPDIR comes late, because it may be on a shared file system, and scripts empty it.
+  const places = new Set(["/tmp", "/dev/shm", tmpdir()]);
+  const name = libraryName();
+  let why = "there is no temporary folder for the library";
+  for (const place of places) {
+    const folder = privateFolderIn(place);
+    if (folder === undefined) continue;
+    const library = { path: join(folder, name), folder };
+    const failure = existsSync(library.path) ? undefined : provide(library.path, name);
+    if (failure !== undefined) return failure;
+    removeAbandonedRecords(folder);
+    if (orElse(() => loads(library), false)) return library;
+    why = "the library does not load";
+  }
+  return why;
+}
+
+const sourceFile = (name: string): string =>
+  join(dirname(createRequire(import.meta.url).resolve("@acme/calls/package.json")), "native", name);
+
+const run = (program: string, args: readonly string[], env = process.env) =>
+  spawnSync(program, args, { env, encoding: "utf8", timeout: observerLimits.commandMs });
+
+function libraryName(): string {
+  const sources = ["observe.c", "exec-checks.h"].map((name) =>
+    readFileSync(sourceFile(name), "utf8"),
+  );
+  const digest = hash("sha256", JSON.stringify([sources, compilerOptions])).slice(0, 12);
+  const version = /^glibc ([\d.]+)/.exec(run("getconf", ["GNU_LIBC_VERSION"]).stdout ?? "")?.[1];
+  return `observe-${digest}-${process.arch}-${version ? `glibc${version}` : "libc"}.so`;
+}
+
+/** Returns undefined unless the folder is this user's alone, since whoever can write to it can run code. */
+function privateFolderIn(place: string): string | undefined {
+  const user = process.getuid?.();
+  const folder = join(place, `acme-observe-${user}`);
+  // LD_PRELOAD has no way to quote these characters.
+  if (/[\s:$]/.test(folder)) return undefined;
+  orElse(() => mkdirSync(folder, { mode: 0o700 }), undefined);
+  const found = entryAt(folder);
+  return found?.isDirectory() && found.uid === user && (found.mode & 0o077) === 0
+    ? folder
+    : undefined;
+}
+
+/** Puts the library at `path`, from the cache or the compiler. Returns why that failed, if it did. */
+function provide(path: string, name: string): string | undefined {
+  const cached = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
+  if (existsNow(cached) && copyWhole(cached, path)) return undefined;
+  const compiled = `${path}.${randomUUID()}`;
+  // The cc of a conda environment builds for another C library.
+  const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
+  const args = [...compilerOptions, "-o", compiled, sourceFile("observe.c"), "-ldl"];
+  const { status, error } = run(compiler, args, { PATH: `/usr/bin:/bin:${process.env.PATH}` });
+  if (status !== 0) {
+    cleanUpSync(compiled);
+    return systemCodeOf(error) === "ENOENT"
+      ? "there is no C compiler"
+      : "cc cannot compile the library";
+  }
+  renameSync(compiled, path);
+  // Without a cache, as on a full quota, each node compiles for itself.
+  copyWhole(path, cached);
+  return undefined;
+}
+
+/** Copies a file so that no other process sees a part of it. Returns whether that succeeded. */
+function copyWhole(from: string, to: string): boolean {
+  const partial = `${to}.${randomUUID()}`;
+  try {
+    mkdirSync(dirname(to), { recursive: true });
+    copyFileSync(from, partial);
+    renameSync(partial, to);
+    return true;
+  } catch {
+    cleanUpSync(partial);
+    return false;
+  }
+}
+
+const loads = (library: ObserverLibrary): boolean =>
+  checkProgram(library, { program: "/bin/sh" }).includes("G none\0");
+
+/**
+ * Asks the library whether a program can be observed.
+ *
+ * @returns the records of that check; empty if the library did not load
+ * @throws errors of the file system
+ */
+export function checkProgram(
+  { path, folder }: ObserverLibrary,
+  { program, cwd, searchPath }: { program: string; cwd?: string; searchPath?: string | undefined },
+): string {
+  const records = new RecordFile(folder);
+  const env = {
+    PATH: searchPath,
+    LD_PRELOAD: path,
+    ACME_FILE_RECORDS: records.path,
+    ACME_CHECK_PROGRAM: program,
+  };
+  const timeout = observerLimits.commandMs;
+  const { status } = spawnSync("/bin/sh", ["-c", ":"], { env, cwd, timeout, stdio: "ignore" });
+  const text = records.close();
+  return status === 0 ? text : "";
+}

@@ -1,0 +1,99 @@
+// The temporary file to which the processes of one call append their records, and the format of those. The
+// header of `native/observe.c` describes the kinds of records.
+import { randomUUID } from "node:crypto";
+import { closeSync, fstatSync, openSync, readSync, unlinkSync } from "node:fs";
+import { join } from "node:path";
+import { cleanUpSync, entryAt, namesInSync } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import { observerLimits } from "../limits.js";
+
+export type FileStats = Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
+
+export interface FileRecord {
+  readonly kind: "R" | "U" | "X" | "W" | "N" | "D" | "M" | "G";
+  /** The version of a file that was read, updated or executed. */
+  readonly stats: FileStats | undefined;
+  /** For the kind G, why the program is not observed. */
+  readonly reason: string;
+  readonly path: string;
+  readonly otherPath: string;
+}
+
+export const gapRecord = (reason: string, program = ""): string => `G ${reason}\0${program}\0\0`;
+
+/** Skips what is not a whole record, as after a write to a full disk. */
+export function* parseRecords(text: string): Generator<FileRecord> {
+  const records = /(?:([RUX])((?: \d+){7})|([WNDM])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+  for (const [, reading, version, other, reason = "", path = "", otherPath = ""] of text.matchAll(
+    records,
+  )) {
+    const kind = (reading ?? other ?? "G") as FileRecord["kind"];
+    yield {
+      kind,
+      stats: version === undefined ? undefined : statsFrom(version),
+      reason,
+      path,
+      otherPath,
+    };
+  }
+}
+
+function statsFrom(version: string): FileStats {
+  const [, size, modifiedS, modifiedNs, ino, changedS, changedNs, dev] = version.split(" ");
+  // Round exactly as Node does. Seconds before 1970 are written as unsigned numbers.
+  const ms = (seconds = "", nanoseconds = "") =>
+    Number(BigInt.asIntN(64, BigInt(seconds))) * 1_000 + Number(nanoseconds) / 1e6;
+  return {
+    size: Number(size),
+    mtimeMs: ms(modifiedS, modifiedNs),
+    ino: Number(ino),
+    ctimeMs: ms(changedS, changedNs),
+    dev: Number(dev),
+  };
+}
+
+/** The library sets this mode bit if it has lost a record. */
+const incompleteBit = 0o100;
+
+export class RecordFile {
+  readonly path: string;
+  #descriptor: number | undefined;
+
+  /** @throws errors of the file system */
+  constructor(folder: string) {
+    this.path = join(folder, `${process.pid}-${randomUUID()}.records`);
+    this.#descriptor = openSync(this.path, "wx+", 0o600);
+  }
+
+  /** Returns the records so far. They end with a gap if any were lost. */
+  read(): string {
+    if (this.#descriptor === undefined) return "";
+    try {
+      const { size, mode, nlink } = fstatSync(this.#descriptor);
+      const bytes = Buffer.allocUnsafe(size);
+      const text = bytes.toString("utf8", 0, size && readSync(this.#descriptor, bytes, 0, size, 0));
+      return nlink === 0 || mode & incompleteBit ? text + gapRecord("records") : text;
+    } catch {
+      return gapRecord("records");
+    }
+  }
+
+  /** Deletes the file, and returns its records. */
+  close(): string {
+    const text = this.read();
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#descriptor = undefined;
+    orElse(() => unlinkSync(this.path), undefined);
+    return text;
+  }
+}
+
+export function removeAbandonedRecords(folder: string): void {
+  for (const name of namesInSync(folder)) {
+    const pid = /^(\d+)-.*\.records$/.exec(name)?.[1];
+    if (pid === undefined || entryAt(`/proc/${pid}`) !== undefined) continue;
+    // The age protects the files of a worker in a container, whose process ids we cannot see.
+    const ageMs = Date.now() - (entryAt(join(folder, name))?.mtimeMs ?? 0);
+    if (ageMs > observerLimits.abandonedMs) cleanUpSync(join(folder, name));
+  }
+}
