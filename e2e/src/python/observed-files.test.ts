@@ -87,6 +87,29 @@ def f(name):
   expect(await map.outdated()).toEqual({ "optional.txt": [2] });
 });
 
+it("files of compiled code and of programs count too", async () => {
+  using project = new FunctionProject({
+    ...{ "a.c.txt": "1", "b.c.txt": "2", "a.cat.txt": "3", "b.cat.txt": "4" },
+    "f.py": `${start}
+import ctypes, subprocess
+libc = ctypes.CDLL(None)
+def f(name):
+    file = libc.open(bytes(HERE / f"{name}.c.txt"), os.O_RDONLY)
+    first = int(os.read(file, 100))
+    os.close(file)
+    subprocess.run(["cp", HERE / f"{name}.cat.txt", HERE / "scratch"], check=True)
+    return first + int((HERE / "scratch").read_text())
+`,
+  });
+  const map = mapIn(project, ["a", "b"]);
+  expect(await map.update()).toEqual([4, 6]);
+  expect(await map.outdated()).toEqual({});
+  project.write("a.c.txt", "10");
+  project.write("b.cat.txt", "40");
+  expect(await map.outdated()).toEqual({ "a.c.txt": [0], "b.cat.txt": [1] });
+  expect(await map.update()).toEqual([13, 42]);
+});
+
 itInSoak("calls run the submitted modules, and others are recorded as they ran", async () => {
   using project = new FunctionProject({
     "lib/stored.py": "VALUE = 1",

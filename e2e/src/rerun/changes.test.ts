@@ -298,7 +298,16 @@ itInSoak("the warning about a killed call gives its position after an update", a
 });
 
 test("a plan says that it has found no code to watch", async () => {
-  const plan = await new Project().plan("map", "-c", "seq {0}", "-i", "1,2", "-o", "out");
+  const plan = await new Project().plan(
+    "map",
+    "--no-observe",
+    "-c",
+    "seq {0}",
+    "-i",
+    "1,2",
+    "-o",
+    "out",
+  );
   expect(plan.watched).toEqual(["arguments", "the command line"]);
   expect(plan.notWatched[0]).toContain("no script or program file was found");
 });
@@ -345,7 +354,7 @@ def change(day): return load(day) - ${other}`;
   },
 );
 
-test("files of a shared folder stay input after a touch, and after a correction during the run", async () => {
+test("without observation, files of a shared folder stay input after a touch or a correction during the run", async () => {
   // The last call stands for a person who corrects the first call's file just then.
   const script = "cat $1/$2; [ $2 != c ] || [ ! -e correction ] || mv correction $1/a";
   const files = { "data/a": "1", "data/b": "2", "data/c": "3", correction: "10" };
@@ -361,6 +370,7 @@ test("files of a shared folder stay input after a touch, and after a correction 
     "-o",
     "out",
     "--update",
+    "--no-observe",
   ];
   expect(await project.succeeds(...map)).toContain("some results are outdated (data/a changed");
   for (const name of ["b", "c"]) utimesSync(project.path(`data/${name}`), 1, 1);

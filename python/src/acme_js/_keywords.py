@@ -46,6 +46,7 @@ NAMES: dict[str, str] = {
     "max_walltime": "maxWalltime",
     "update": "update",
     "ignore": "ignore",
+    "observe": "observe",
     "redo": "redo",
     "accept_new_code": "acceptNewCode",
     "attributes": "attributes",

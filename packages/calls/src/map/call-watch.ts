@@ -122,7 +122,7 @@ export class CallWatch implements CallFiles {
   readonly #task: TaskRecords;
   /** Undefined until the call starts. */
   #before: Look | undefined;
-  /** The files reported by the call's program or latest Python process. A call that runs out of memory gets a second. */
+  /** The files of the call's program, or of its latest Python process: running out of memory starts another. */
   #reported: Partial<FilesLine> = {};
   /** Whether all writes of the call are known, so that none has to be guessed. */
   #isFullyObserved = false;

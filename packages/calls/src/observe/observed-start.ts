@@ -1,12 +1,15 @@
 // Prepares a program to be started with the observer library, or else without it if it could not load it.
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
-import type { ProgramStart } from "../command/start-program.js";
 import { observerLimits } from "../limits.js";
 import type { NativeRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
 import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
 
-type Start = Pick<ProgramStart, "program" | "folder" | "env">;
+interface Start {
+  readonly program: string;
+  readonly folder: string;
+  readonly env: NativeRecords["env"];
+}
 
 /** The result of checking a program, which holds until its file changes. */
 interface CheckedProgram {

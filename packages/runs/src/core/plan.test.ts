@@ -33,6 +33,36 @@ test("an edit stops a plain resume, outdates one call, and changes nothing that 
   expect(run.done).toEqual(inputs);
 });
 
+const seenNatively = (run: SimulatedRun, path: string, how: "native" | "rewritten" = "native") =>
+  run.readsOf(path).map(([, version]) => [path, version, how] as const);
+
+test("a file that only the preloaded library has seen warns even a strict map, and hides no other change", () => {
+  const run = finished((run, input) => ({
+    reads: input === "a" ? [...seenNatively(run, "a.extra"), ...run.readsOf("atlas")] : [],
+  }));
+  run.write("a.extra", "2");
+  for (const asked of [{}, { update: true, isRepeat: true }]) {
+    const { kept, blocking, warnings } = run.plan({ ...asked, isStrict: true });
+    expect([kept, blocking.size]).toEqual([3, 0]);
+    expect(warnings.join()).toContain("a.extra changed: call 0");
+  }
+  expect(outdatedIn(run)).toEqual({ "a.extra changed": [0] });
+  run.write("atlas", "2");
+  expect(run.plan({ isStrict: true }).blocking).toEqual(new Map([["atlas changed", [0]]]));
+});
+
+test("a file that one call rewrites is its input, and one that several rewrite is not", () => {
+  const run = finished((run, input) => {
+    const paths = input === "a" ? ["a.extra", "atlas"] : ["atlas"];
+    for (const path of paths) run.write(path, input);
+    return { reads: paths.flatMap((path) => seenNatively(run, path, "rewritten")), wrote: paths };
+  });
+  expect(outdatedIn(run)).toEqual({});
+  run.write("a.extra", "corrected");
+  run.write("atlas", "sorted");
+  expect(outdatedIn(run)).toEqual({ "a.extra changed": [0] });
+});
+
 test("after an undone edit results count again, unless their calls may have written something", () => {
   const run = finished();
   run.code = "second";

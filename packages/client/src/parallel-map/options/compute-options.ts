@@ -320,7 +320,7 @@ export interface ResumeOptions {
   readonly plan?: boolean | undefined;
   /** The `taskId`s of calls to recompute even if they are up to date. */
   readonly redo?: readonly number[] | undefined;
-  /** @internal With `update` or `plan`: keeps the results that a plain resume would keep with a warning about a file. */
+  /** @internal With `update` or `plan`: keeps results with a warning if only a newly found file has changed. */
   readonly isRepeat?: boolean | undefined;
 }
 
