@@ -111,7 +111,9 @@ export class MapRun<R, O extends Output = "files">
       // Do not batch the calls of a batch script, since each may have to move to another job on its own.
       if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, alone: true };
       if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
-      packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
+      // The submitting process has checked a detached map. A coordinator's job may have other variables.
+      if (definition.coordinator === undefined)
+        packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
       throw adviseReader(error, options.advice);
     }
