@@ -248,6 +248,7 @@ export {
 } from "./parallel-map/index.js";
 export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
+export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { whyScriptIsUnobserved } from "./parallel-map/rerun/observation.js";
 export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";

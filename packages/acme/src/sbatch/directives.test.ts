@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { parseArray, parseMib, parseMinutes } from "./directive-values.js";
 import { readHeader, takeVariables } from "./directives.js";
 import { refuseDirectives, slurmOptions } from "./resources.js";
-import { hidingCommand, inheritedVariables } from "./script-habits.js";
+import { hidingCommand } from "./script-habits.js";
 
 const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh").directives;
 
@@ -49,16 +49,12 @@ it("parses ranges, sizes and times", () => {
   ]);
 });
 
-it("finds a last command that hides failures, and the variables that come from the shell", () => {
+it("finds a last command that hides failures", () => {
   const ends = ["fit\necho done", "fit | tee log", "set -eu\nfit\necho done", "echo start\nfit"];
   expect(ends.map((end) => hidingCommand(`#!/bin/bash\n${end}\n`))).toEqual([
     "echo",
     "tee",
     undefined,
     undefined,
-  ]);
-  expect(inheritedVariables(`A=1\nB=\${B:-2}\nfit $A $B $DATA_PATH $PATH $SLURM_NTASKS`)).toEqual([
-    "B",
-    "DATA_PATH",
   ]);
 });

@@ -24,6 +24,7 @@ import { beginMail, endMail } from "./mail.js";
 import { localOptions, refuseDirectives, slurmOptions } from "./resources.js";
 import { ownOptions } from "./sbatch-options.js";
 import { hidingCommand, whyJobPerCall } from "./script-habits.js";
+import { variableNotes } from "./script-variables.js";
 import { defaultFolder, describeScript, readSubmission, type Submission } from "./submission.js";
 
 /** The flags that the command reads itself. The others reach the map through the option table. */
@@ -55,10 +56,12 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
     : whyJobPerCall(submission.code, directives);
   const script = describeScript(submission, {
     // Above the job ids of a cluster, so that no log of a real job is overwritten.
-    arrayId: stored?.arrayId ?? randomInt(1e8, 1e9),
+    arrayId: stored?.script?.arrayId ?? randomInt(1e8, 1e9),
     isJobPerCall: reason !== undefined || submission.array === undefined,
     mayGetMoreTime: flags.maxWalltime !== undefined,
+    earlier: stored?.script && { script: stored.script, choice: await choiceOf(flags, stored) },
   });
+  for (const text of variableNotes(script, stored?.script)) say(text);
   const { needs, makes, acceptNewCode, redo } = flags;
   const fn = batchCommand(script, [name, ...submission.args], {
     cwd: directives.get("chdir"),
@@ -102,6 +105,12 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   const results = `${commandText("acme")} results ${shellQuote(folder)}`;
   say(exitCode === 0 ? "all calls are done" : `not all calls have succeeded; see ${results}`);
   return exitCode;
+}
+
+/** A run without results is always updated, since it has nothing to lose. */
+async function choiceOf(flags: SbatchFlags, stored: { hasResults(): Promise<boolean> }) {
+  if (flags.acceptNewCode) return "accept";
+  return flags.update || !(await stored.hasResults()) ? "update" : undefined;
 }
 
 /** Separates our options from sbatch's, up to the name of the script. */

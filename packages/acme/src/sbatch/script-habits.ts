@@ -1,4 +1,4 @@
-// Searches the text of a batch script for what it assumes about its job and its environment.
+// Searches the text of a batch script for what it assumes about its job.
 import { MapUsageError } from "../errors.js";
 import type { Directives } from "./directives.js";
 
@@ -60,27 +60,4 @@ export function hidingCommand(text: string): string | undefined {
   return (
     /\|\s*(tee)\b/.exec(last)?.[1] ?? (commands.length > 1 ? harmless.exec(last)?.[1] : undefined)
   );
-}
-
-/** These differ between logins, and say nothing about what is computed. */
-const ofLogin = [
-  /^(?:SLURM|SBATCH|SSH|XDG|LC|CONDA|LMOD|CUDA|ACME)_|_NUM_THREADS$/,
-  /^(?:LD_.*|LIBRARY_|PYTHON|MAN|MODULE|C|PKG_CONFIG_)?PATH$/,
-  /^(?:(?:OLD)?PWD|HOME|USER|HOST(?:NAME)?|TMPDIR|DISPLAY|TERM|LANG|SHELL|SHLVL|VIRTUAL_ENV|_)$/,
-];
-
-/** Returns the variables that the script takes from the submitting shell, as in `RATE=0.1 sbatch job.sh`. */
-export function inheritedVariables(code: string): string[] {
-  const reads = code.matchAll(/(?:\$\{?|environ(?:\.get)?[[(]["']|getenv\(["'])([A-Za-z_]\w*)/g);
-  const firstReads = new Map<string, number>();
-  for (const { 1: name = "", index } of reads)
-    if (!firstReads.has(name)) firstReads.set(name, index);
-  // An indented assignment may be conditional.
-  const isAssigned = (name: string, before: number) =>
-    new RegExp(`^(?:export )?${name}=.*\\n`, "m").test(code.slice(0, before));
-  return [...firstReads]
-    .flatMap(([name, at]) =>
-      ofLogin.some((pattern) => pattern.test(name)) || isAssigned(name, at) ? [] : name,
-    )
-    .sort();
 }

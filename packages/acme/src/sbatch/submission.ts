@@ -3,7 +3,7 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { basename, join, resolve } from "node:path";
-import { type BatchScript, mapLimits, readBatchScript, variableHash } from "@acme/client";
+import { type BatchScript, mapLimits, readBatchScript, type ScriptText } from "@acme/client";
 import { statNow } from "@acme/runtime/files";
 import { threadVariables } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
@@ -18,12 +18,8 @@ import {
 } from "./directive-values.js";
 import { type Directives, readHeader, setDirective, takeVariables } from "./directives.js";
 import { callSize, refuseDirectives } from "./resources.js";
-import {
-  inheritedVariables,
-  jobIdVariables,
-  refuseArrayCommands,
-  scratchVariablesIn,
-} from "./script-habits.js";
+import { jobIdVariables, refuseArrayCommands, scratchVariablesIn } from "./script-habits.js";
+import { type EarlierSubmission, identityVariables, scriptVariables } from "./script-variables.js";
 
 export interface Submission {
   /** The script as it was typed, and its arguments. */
@@ -31,7 +27,8 @@ export interface Submission {
   readonly args: readonly string[];
   readonly bytes: Buffer;
   readonly text: string;
-  /** The text of the script and of the scripts that it uses, without comments. */
+  /** The script and the scripts that it uses, without comments. `code` has their texts in one string. */
+  readonly texts: readonly ScriptText[];
   readonly code: string;
   readonly directives: Directives;
   /** The assignments of `--export`. `variables` has these and SLURM's own. */
@@ -89,6 +86,7 @@ export function readSubmission(
     args,
     bytes,
     text,
+    texts,
     code,
     directives,
     exports,
@@ -157,20 +155,20 @@ interface Choices {
   readonly isJobPerCall: boolean;
   /** Whether a call that reaches the end of its job is repeated in a longer one. */
   readonly mayGetMoreTime: boolean;
+  readonly earlier: EarlierSubmission | undefined;
 }
 
 export function describeScript(submission: Submission, choices: Choices): BatchScript {
   const { code, directives, array, exports, files } = submission;
   const { arrayId, isJobPerCall, mayGetMoreTime } = choices;
   const { cpusPerNode, hasMemoryPerCpu, minutes = Number.POSITIVE_INFINITY } = callSize(directives);
-  const names = inheritedVariables(code).filter((name) => !(name in exports));
-  const inherited = Object.fromEntries(names.map((name) => [name, variableHash(name)]));
+  const ofShell = scriptVariables(submission.texts, exports, choices.earlier);
   const bytes = submission.bytes.toString("latin1");
   const input = directives.get("input");
   const identity = [
     readHeader(bytes, submission.path).body,
     exports,
-    inherited,
+    identityVariables(ofShell),
     input,
     submission.dependsOnRange && array && rangeVariables(array),
     code.includes("SLURM_JOB_NAME") && submission.jobName,
@@ -183,7 +181,7 @@ export function describeScript(submission: Submission, choices: Choices): BatchS
     cpusPerNode,
     hasMemoryPerCpu,
     isJobPerCall,
-    inherited,
+    ...ofShell,
     input,
     files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),

@@ -61,6 +61,12 @@ export interface BatchScript extends ScriptJobShape {
   readonly scratchVariables?: readonly string[];
   /** Hashes of the values that the script takes from the submitting shell, by variable name. */
   readonly inherited: Readonly<Record<string, string>>;
+  /**
+   * Those of `inherited` that were first recorded when the run already had results, and so are not part of
+   * `identity`. An "added" one was unset for those results; an "assumed" one is taken to make no difference.
+   * Undefined in runs of earlier releases.
+   */
+  readonly lateVariables?: Readonly<Record<string, "added" | "assumed">>;
   /** The `--time` of a call. Undefined if only SLURM limits it. */
   readonly timeLimitMs: number | undefined;
   /** `--signal=B:…`. SLURM would send it to the worker, so the worker sends it to the script instead. */

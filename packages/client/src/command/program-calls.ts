@@ -151,20 +151,26 @@ const redirection = /(?<![>=-])>(?![>&=])\s*(?!\/dev\/)([^\s;&|<>()'"{}$]+)(?=$|
  * string if the variable is unset.
  */
 export function variableHash(name: string): string {
-  const value = process.env[name];
+  // Any word of a script may be passed, including `constructor`.
+  const value = Object.hasOwn(process.env, name) && process.env[name];
   return value ? hash("sha256", value).slice(0, 16) : "";
 }
+
+/** Returns the variables of a batch script whose values differ from those at its submission. */
+export const changedVariables = ({ script }: CommandSpec): string[] =>
+  Object.entries(script?.inherited ?? {}).flatMap(([name, expected]) =>
+    variableHash(name) === expected ? [] : name,
+  );
 
 /**
  * Rejects a batch script whose recorded environment variables have changed. A run resumed from another
  * shell would otherwise compute its remaining calls with different settings.
  */
-function refuseOtherVariables({ script }: CommandSpec): void {
-  for (const [name, expected] of Object.entries(script?.inherited ?? {})) {
-    if (variableHash(name) === expected) continue;
-    throw new ArgumentError(
-      `the script reads $${name}, which had another value when it was submitted: set it as before, or use ` +
-        "acme sbatch --update",
-    );
-  }
+function refuseOtherVariables(spec: CommandSpec): void {
+  const [name] = changedVariables(spec);
+  if (name === undefined) return;
+  throw new ArgumentError(
+    `the script reads $${name}, which had another value when it was submitted: set it as before, or use ` +
+      "acme sbatch --update",
+  );
 }

@@ -1,19 +1,21 @@
 // Reads how a stored run passed arguments to its Python function, so that `acme map` can call it the same
 // way. No stored code is executed.
 
-import { findRun } from "@acme/runs";
+import type { BatchScript } from "@acme/calls";
+import { findRun, RunState } from "@acme/runs";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
 import { restoreInputs } from "./restore-run.js";
 import { storedCommand, storedKeywords } from "./stored-code.js";
 
 interface StoredShellRun {
-  /** The `SLURM_ARRAY_JOB_ID` of a batch script's run. */
-  readonly arrayId: number | undefined;
+  /** The batch script of a run of `acme sbatch`, as it was last submitted. */
+  readonly script: BatchScript | undefined;
   /** The value that was passed to `calledFromShell`, or undefined for older runs that did not record it. */
   readonly namedArguments: number | undefined;
   /** The arguments of its calls; undefined if they were too large to be stored. */
   calls(): Promise<readonly unknown[][] | undefined>;
+  hasResults(): Promise<boolean>;
 }
 
 /** @internal Returns undefined if there is no readable run. Any error is reported later, when the map is computed. */
@@ -26,7 +28,11 @@ export async function storedShellRun(
   if (storedRun === undefined || keywords === undefined) return undefined;
   return {
     namedArguments: keywords[namedArgumentsMarker] as number | undefined,
-    arrayId: (await storedCommand(storedRun))?.script?.arrayId,
+    script: (await storedCommand(storedRun))?.script,
+    async hasResults() {
+      const calls = await (await RunState.load(storedRun)).calls();
+      return calls.some(({ newest }) => newest !== undefined);
+    },
     async calls() {
       const inputs = await restoreInputs(storedRun, { skipsCode: true }).catch(() => undefined);
       if (inputs === undefined) return undefined;

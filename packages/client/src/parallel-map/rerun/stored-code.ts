@@ -28,6 +28,7 @@ import {
   withCurrentModules,
 } from "@acme/serialize";
 import { commandOf, commandSpec } from "../../command/command.js";
+import { changedVariables } from "../../command/program-calls.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
@@ -177,6 +178,8 @@ export async function codeDifferences(
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
     const before = await readCode(storedRun, move);
     if (before.hash === code.hash) return [];
+    const variables = before.command ? changedVariables(before.command) : [];
+    if (variables.length > 0) return variables.map((name) => `the variable ${name} changed`);
     if (before.command?.script)
       return ["the script, or an argument, variable or range that it uses, changed"];
     if (before.command !== undefined) return ["the command, its options or its directory changed"];
