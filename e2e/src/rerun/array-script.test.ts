@@ -108,3 +108,11 @@ it("gives each call an empty scratch folder, and creates the folder of --makes",
   expect(await submit("--makes", "out/{index}")).toBe("1,2");
   expect(acme.lines("out/2")).toEqual(["2"]);
 });
+
+itInSoak("lists only real paths in a dry run", async () => {
+  const { write, submit } = project(
+    'sed -n "$SLURM_ARRAY_TASK_ID"p list; cat in$SLURM_ARRAY_TASK_ID; echo unit',
+  );
+  for (const name of ["list", "in2", "unit"]) write(name, "");
+  expect(await submit("--dry-run")).toContain("paths in the script: list, unit, in{index}\n");
+});

@@ -68,4 +68,6 @@ export const sbatchLimits = Object.freeze({
   scriptBytes: 2 * 2 ** 20,
   /** How much of the script's name and arguments goes into the name of its run folder. */
   nameChars: 60,
+  /** For how many indices a dry run looks for a file, before it leaves out a word that contains the index. */
+  indicesTriedForPath: 100,
 });

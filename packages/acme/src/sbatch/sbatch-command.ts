@@ -1,6 +1,7 @@
 // Implements `acme sbatch`: translates a batch script into a detached map of a command.
 import { exec } from "node:child_process";
 import { randomInt } from "node:crypto";
+import { existsSync } from "node:fs";
 import { basename, relative, resolve } from "node:path";
 import { promisify } from "node:util";
 import {
@@ -17,6 +18,7 @@ import { commandText } from "@acme/runtime";
 import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
+import { sbatchLimits } from "../limits.js";
 import { optionsFromFlags } from "../option-flags.js";
 import { exitCodeAtEnd } from "../results-report.js";
 import { type Directives, isKnownDirective, takeOption } from "./directives.js";
@@ -240,10 +242,15 @@ function translation(
       );
   });
   const globs = files.globs.map(({ folder, pattern }) => `${folder}/${pattern}`);
-  const indexed = files.indexed.map((path) =>
-    path.map((part) => (typeof part === "string" ? part : part.text)).join(""),
-  );
-  const paths = [...files.scripts, ...files.named, ...globs, ...indexed].map(
+  const filled = (path: (typeof files.indexed)[number], index: number | string) =>
+    path.map((part) => (typeof part === "string" ? part : index)).join("");
+  // Every word with the index is watched, but most are not paths, like `{index}p` for sed.
+  const tried = indices.slice(0, sbatchLimits.indicesTriedForPath);
+  const indexed = files.indexed
+    .filter((path) => tried.some((index) => existsSync(filled(path, index))))
+    .map((path) => filled(path, "{index}"));
+  const { scripts, named, mentioned = [] } = files;
+  const paths = [...scripts, ...named, ...mentioned, ...globs, ...indexed].map(
     (path) => relative("", path) || ".",
   );
   return [
