@@ -26,6 +26,8 @@ export interface ScriptFiles {
   readonly indexed: readonly Template[];
   /** Globs for the files that it visibly writes. They do not count among the files of folders and globs. */
   readonly written: readonly string[];
+  /** The arguments of its `mkdir`. Undefined in a run of an earlier release. */
+  readonly created?: readonly string[] | undefined;
   /** Words that look like paths but are computed at run time, and so cannot be watched. */
   readonly unresolved: readonly string[];
 }

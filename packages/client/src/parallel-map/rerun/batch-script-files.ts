@@ -13,8 +13,7 @@ import { shellMentions } from "./shell-scripts.js";
 const indexMark = "\u0002";
 const wildcard = /[*?]|\[.+\]/;
 /** The arguments of these commands are not inputs. */
-const withoutInputs =
-  /^(?:mkdir|rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
+const withoutInputs = /^(?:rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
 interface ScriptPlace {
   readonly path: string;
@@ -71,6 +70,7 @@ export function readBatchScript(
     written: [...outputs].map((one) =>
       tinyglobby().escapePath(one).replaceAll(indexMark, "+([0-9])"),
     ),
+    created: words.pathsOf(words.created),
     unresolved: words.unresolved(),
   };
   return { files, texts };
@@ -80,6 +80,7 @@ export function readBatchScript(
 class ScriptWords {
   readonly inputs = new Set<string>();
   readonly outputs = new Set<string>();
+  readonly created = new Set<string>();
   readonly scripts = new Set<string>();
   readonly sourced = new Set<string>();
   /** The working directory, and every folder that the script changes to. */
@@ -131,6 +132,9 @@ class ScriptWords {
       for (const folder of this.pathsOf(args).filter(isFolder)) this.folders.add(folder);
     } else if (name === "source" || name === ".") {
       for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
+    } else if (name === "mkdir") {
+      // Of `out/$sample`, only the parent is known.
+      for (const word of args) this.created.add(word.replace(new RegExp(`[^/]*${computed}.*`), ""));
     } else if (name === "ls" && args.every((word) => word.startsWith("-"))) {
       this.inputs.add(`${[...this.folders].at(-1)}/*`);
     } else if (name === "find") {

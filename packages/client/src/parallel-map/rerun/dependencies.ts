@@ -96,6 +96,8 @@ export class Dependencies {
   /** The listings of the groups that hold the matches of globs. */
   readonly #ofGlobs = new Set<string>();
   readonly #ofPattern = new Map<string, FileGroup>();
+  /** When the run was created, allowing for the clock of a file server. */
+  #begunMs = 0;
   #folderRoom: number = rerunLimits.folderFiles;
 
   constructor(map: MapDefinition & { readonly cwd: string }, looking: Looking) {
@@ -113,6 +115,7 @@ export class Dependencies {
    */
   async look({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
+    this.#begunMs = Date.parse(run.created) - rerunLimits.clockSkewMs;
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
     // A command sees only the arguments that appear in its command line.
@@ -188,11 +191,22 @@ export class Dependencies {
     if (holdsProject || observations.appeared.has(folder) || statOf(join(folder, ".acme"))) {
       return undefined;
     }
+    if (this.#isCreatedByScript(folder)) return undefined;
     if (((statOf(folder)?.mode ?? 0) & openToAll) === openToAll) {
       this.temporaryFolders.add(folder);
       return undefined;
     }
     return this.#listedGroup(folder, filesInFolder(folder));
+  }
+
+  /** Whether a batch script has a `mkdir` for this folder, which did not exist when the run began. */
+  #isCreatedByScript(folder: string): boolean {
+    const { created = [] } = commandSpec(this.#map.fn)?.script?.files ?? {};
+    const { table, isFirst } = this.#looking.record;
+    if (isFirst || table.latest(folderListing(folder)) !== undefined) return false;
+    // NFS 3 does not know when a folder was created.
+    const isNewer = (statOf(folder)?.birthtimeMs || Number.POSITIVE_INFINITY) >= this.#begunMs;
+    return isNewer && created.some((one) => `${one}/`.startsWith(`${folder}/`));
   }
 
   /** Returns one group for each folder with globs, unless that folder is already watched as a whole. */

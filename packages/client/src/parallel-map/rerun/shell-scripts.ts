@@ -132,7 +132,12 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
       : [{ does: "runs", name: word }];
   }
   const interpreter = interpreterNamed(program);
-  if (interpreter !== undefined) return interpreted(args, interpreter[1], interpreter[2]);
+  if (interpreter !== undefined) {
+    // `R CMD BATCH fit.R fit.out` writes its last argument.
+    const [, output] = args[1] === "BATCH" ? args.slice(2).filter((word) => word[0] !== "-") : [];
+    const written = output === undefined ? [] : [{ does: "writes", name: output } as const];
+    return [...interpreted(args, interpreter[1], interpreter[2]), ...written];
+  }
   const written = writtenBy(program, args).map((name) => ({ does: "writes", name }) as const);
   if (/^g?awk$/.test(program) && first === "-f") return [{ does: "loads", name: args[1] ?? "" }];
   return program.includes("/") ? [{ does: "runs", name: program }] : written;
