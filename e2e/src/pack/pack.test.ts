@@ -127,6 +127,12 @@ it("the dashboard's tarball holds the page, and the licences of what it is made 
   }
 });
 
+it("the tarball of @acme/calls holds the source of the observer library", async (context) => {
+  requireSuccess(context, packing);
+  const sources = ["native/observe.c", "native/records.h", "native/exec-checks.h"];
+  expect(await listTarball(tarballs.get("@acme/calls")!)).toEqual(expect.arrayContaining(sources));
+});
+
 describe("installed from the tarballs alone", () => {
   it("our packages come from the tarballs, each once", (context) => {
     requireSuccess(context, packing, installation);

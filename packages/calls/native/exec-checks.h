@@ -1,6 +1,6 @@
-// The part of observe.c that examines a program before it is executed. A "gap" is the reason why the
-// program cannot be observed, or NULL if it can. After a gap, the program gets its environment without
-// our variables, because a loader that cannot load the library prints an error.
+// The part of observe.c that examines a program before it is executed. A "gap" is the reason why
+// the program cannot be observed, or NULL if it can. After a gap, the program gets its environment
+// without our variables, because a loader that cannot load the library prints an error.
 
 // Also matches variants such as mpirun.openmpi, condor_submit and qemu-aarch64.
 static int is_launcher(const char *path) {
@@ -14,21 +14,26 @@ static int is_launcher(const char *path) {
 extern const ElfW(Ehdr) __ehdr_start __attribute__((visibility("hidden")));
 
 // AddressSanitizer's library aborts unless it is the first that the program loads.
+static int names_sanitizer(const char *libraries) {
+  return strstr(libraries, "san.so") || strstr(libraries, "libclang_rt.");
+}
+
 static int needs_sanitizer(int fd, const ElfW(Ehdr) *head, off_t dynamic) {
   ElfW(Dyn) entry;
-  ElfW(Phdr) segment;
   size_t names = 0, first = -1;
   for (; names == 0 || first == -1UL; dynamic += sizeof entry) {
-    if (read_at(fd, &entry, sizeof entry, dynamic) != sizeof entry || entry.d_tag == DT_NULL) return 0;
+    if (read_at(fd, &entry, sizeof entry, dynamic) != sizeof entry) return 0;
+    if (entry.d_tag == DT_NULL) return 0;
     if (entry.d_tag == DT_STRTAB) names = entry.d_un.d_ptr;
     if (entry.d_tag == DT_NEEDED && first == -1UL) first = entry.d_un.d_val;
   }
   for (size_t at = 0; at < head->e_phnum; at++) {
+    ElfW(Phdr) segment = {0};
     read_at(fd, &segment, sizeof segment, head->e_phoff + at * sizeof segment);
     if (segment.p_type != PT_LOAD || names - segment.p_vaddr >= segment.p_filesz) continue;
-    char name[24] = {0};
+    char name[128] = {0};
     read_at(fd, name, sizeof name - 1, names - segment.p_vaddr + segment.p_offset + first);
-    return strstr(name, "san.so") != NULL || STARTS_WITH(name, "libclang_rt.");
+    return names_sanitizer(name);
   }
   return 0;
 }
@@ -36,25 +41,32 @@ static int needs_sanitizer(int fd, const ElfW(Ehdr) *head, off_t dynamic) {
 static int is_same_file(const char *one, const char *other) {
   struct stat a, b;
   if (strcmp(one, other) == 0) return 1;
-  return stat(one, &a) == 0 && stat(other, &b) == 0 && a.st_ino == b.st_ino && a.st_dev == b.st_dev;
+  if (!stat_at(AT_FDCWD, one, &a) || !stat_at(AT_FDCWD, other, &b)) return 0;
+  return a.st_ino == b.st_ino && a.st_dev == b.st_dev;
+}
+
+// Go makes its own system calls, also to execute programs.
+static int is_go(int fd, const ElfW(Ehdr) *head) {
+  if (head->e_shoff == 0) return 0;
+  ElfW(Shdr) table = {0};
+  char names[1024] = {0};
+  read_at(fd, &table, sizeof table, head->e_shoff + head->e_shstrndx * sizeof table);
+  read_at(fd, names, sizeof names, table.sh_offset);
+  return memmem(names, sizeof names, ".go.buildinfo", 13) != NULL;
 }
 
 static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
   if (memcmp(head->e_ident, __ehdr_start.e_ident, EI_VERSION) != 0) return "architecture";
   if (head->e_machine != __ehdr_start.e_machine) return "architecture";
-  ElfW(Shdr) table = {0};
-  char sections[1024] = {0};
-  if (head->e_shoff) read_at(fd, &table, sizeof table, head->e_shoff + head->e_shstrndx * sizeof table);
-  if (table.sh_size) read_at(fd, sections, sizeof sections, table.sh_offset);
-  // Go makes its own system calls, also to execute programs.
-  if (memmem(sections, sizeof sections, ".go.buildinfo", 13)) return "go";
+  if (is_go(fd, head)) return "go";
   ElfW(Phdr) segments[16];
   char loader[256] = {0};
   off_t dynamic = 0;
   long count = read_at(fd, segments, sizeof segments, head->e_phoff) / (long)sizeof *segments;
   for (long at = 0; at < count && at < head->e_phnum; at++) {
-    if (segments[at].p_type == PT_INTERP) read_at(fd, loader, sizeof loader - 1, segments[at].p_offset);
-    if (segments[at].p_type == PT_DYNAMIC) dynamic = segments[at].p_offset;
+    off_t offset = segments[at].p_offset;
+    if (segments[at].p_type == PT_INTERP) read_at(fd, loader, sizeof loader - 1, offset);
+    if (segments[at].p_type == PT_DYNAMIC) dynamic = offset;
   }
   if (loader[0] == 0) return "static";
   if (dynamic == 0 || !is_same_file(loader, loader_path)) return "loader";
@@ -64,13 +76,16 @@ static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
 // Returns why a program cannot be observed, or NULL if it can. Linux nests four interpreters.
 static const char *program_gap(const char *path, int depth) {
   if (is_launcher(path)) return "launcher";
-  union { ElfW(Ehdr) head; char line[257]; } start = {.line = {0}};
+  union {
+    ElfW(Ehdr) head;
+    char line[257];
+  } start = {.line = {0}};
   struct stat found;
   int fd = depth > 4 ? -1 : open_unrecorded(path, O_RDONLY);
   if (fd < 0) return "unreadable";
   const char *gap = NULL;
   if (depth == 0) record_file('X', AT_FDCWD, path, fd);
-  if (fstat(fd, &found) != 0 || read_at(fd, &start, 256, 0) < 0) gap = "unreadable";
+  if (!stat_at(fd, "", &found) || read_at(fd, &start, 256, 0) < 0) gap = "unreadable";
   else if (memcmp(start.line, ELFMAG, SELFMAG) == 0) {
     int has_capabilities = syscall(SYS_fgetxattr, fd, "security.capability", NULL, 0L) > 0;
     int is_privileged = has_capabilities || found.st_mode & (S_ISUID | S_ISGID);
@@ -91,7 +106,8 @@ static char *value_of(char *const *env, const char *name) {
 
 static int is_program(const char *path) {
   struct stat found;
-  return stat(path, &found) == 0 && S_ISREG(found.st_mode) && access(path, X_OK) == 0;
+  if (!stat_at(AT_FDCWD, path, &found) || !S_ISREG(found.st_mode)) return 0;
+  return syscall(SYS_faccessat, AT_FDCWD, path, X_OK) == 0;
 }
 
 // As `program_gap`, but may search PATH as execvp does. Returns "" if there is no such program.
@@ -114,24 +130,49 @@ static char *our_entry(const char *preload) {
   return preload && library_path[0] ? strstr(preload, library_path) : NULL;
 }
 
-static const char *environment_gap(char *const *env) {
-  const char *records = value_of(env, RECORDS);
-  if (access(library_path, R_OK) != 0) return "library";
-  int is_intact = our_entry(value_of(env, PRELOAD)) && records && strcmp(records, records_path) == 0;
-  return is_intact ? NULL : "environment";
+// After a cleaning job has removed the library, another user could put a file in its place.
+static int has_library(void) {
+  struct stat found;
+  int fd = open_unrecorded(library_path, O_RDONLY);
+  if (fd < 0) return 0;
+  int is_ours = stat_at(fd, "", &found) && found.st_uid == syscall(SYS_geteuid);
+  syscall(SYS_close, fd);
+  return is_ours;
+}
+
+static const char *environment_gap(char *const *env, const char *program) {
+  const char *preload = value_of(env, PRELOAD), *records = value_of(env, RECORDS);
+  if (!our_entry(preload) || !records) return "environment";
+  // With this variable, the loader lists the program's libraries, as for ldd.
+  if (value_of(env, "LD_TRACE_LOADED_OBJECTS=")) return "environment";
+  if (names_sanitizer(preload)) return "sanitizer";
+  if (!has_library()) return "library";
+  // A map within this call observes the program, and needs the variables for that.
+  if (strcmp(records, records_path) != 0) record_gap("environment", program);
+  return NULL;
+}
+
+// Removes our entries from a value of LD_PRELOAD, each with one separator.
+static void remove_entries(char *value) {
+  for (char *start; (start = our_entry(value));) {
+    char *rest = start + strlen(library_path);
+    if (start > value) start--;
+    else if (*rest != 0) rest++;
+    memmove(start, rest, strlen(rest) + 1);
+  }
 }
 
 // Copies an environment without our variables. `preload` has room for that of LD_PRELOAD.
 static char *const *without_ours(char *const *env, char **copy, char *preload) {
-  char **end = copy, *value = value_of(env, PRELOAD), *ours = our_entry(value);
-  for (; env && *env; env++) {
-    if (STARTS_WITH(*env, RECORDS)) continue;
-    if (ours && *env + strlen(PRELOAD) == value) {
-      char *start = ours - (ours > value), *rest = ours + strlen(library_path);
-      if (ours == value && *rest == 0) continue;
-      strcpy(mempcpy(preload, *env, start - *env), rest + (ours == value));
-      *end++ = preload;
-    } else *end++ = *env;
+  if (env == NULL) return NULL;
+  char **end = copy, *value = value_of(env, PRELOAD);
+  for (; *env; env++) {
+    if (STARTS_WITH(*env, PRELOAD) && *env + strlen(PRELOAD) == value && our_entry(value)) {
+      remove_entries(strcpy(preload, *env) + strlen(PRELOAD));
+      if (strcmp(preload, PRELOAD) != 0) *end++ = preload;
+    } else if (!STARTS_WITH(*env, RECORDS)) {
+      *end++ = *env;
+    }
   }
   *end = NULL;
   return copy;

@@ -5,10 +5,10 @@
 // would cost a request to the server for each program that starts.
 import { spawnSync } from "node:child_process";
 import { hash, randomUUID } from "node:crypto";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { cleanUpSync, entryAt, existsNow, systemCodeOf } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
@@ -23,23 +23,14 @@ export const launchers: readonly string[] = [
   ...["apptainer", "singularity", "run-singularity", "docker", "udocker", "podman", "nerdctl"],
   ...["enroot", "shifter", "sarus", "ch-run", "runc", "crun", "bwrap", "proot", "firejail"],
   ...["flatpak", "snap", "systemd", "chroot", "schroot", "fakechroot", "unshare", "nsenter"],
-  ...[
-    "su",
-    "runuser",
-    "setpriv",
-    "tmux",
-    "screen",
-    "qemu",
-    "wine",
-    "wine64",
-    "valgrind",
-    "gdb",
-    "rr",
-  ],
+  ...["su", "runuser", "setpriv", "tmux", "screen"],
+  ...["qemu", "wine", "wine64", "valgrind", "gdb", "rr"],
 ];
 
 const compilerOptions = [
-  ...["-O1", "-shared", "-fPIC", "-fno-delete-null-pointer-checks"],
+  ...["-std=gnu11", "-O1", "-shared", "-fPIC", "-fno-delete-null-pointer-checks"],
+  // A thread that is cancelled in `open` unwinds through the library.
+  "-fasynchronous-unwind-tables",
   // Lazy binding needs much stack, which a signal handler may lack.
   "-Wl,-z,now",
   `-DRECORD_BYTES=${observerLimits.recordBytes}`,
@@ -56,9 +47,11 @@ let known: ObserverLibrary | string | undefined;
 
 /** Returns the library, or a phrase that says why programs cannot be observed on this host. Never throws. */
 export function observerLibrary(): ObserverLibrary | string {
-  // A script or a cleaning job may have emptied the temporary folder.
-  if (typeof known === "object" && !existsSync(known.path)) known = undefined;
   try {
+    // A script or a cleaning job may have removed the folder, and another user may have recreated it.
+    if (typeof known === "object" && !(isPrivate(known.folder) && existsSync(known.path))) {
+      known = undefined;
+    }
     known ??= findLibrary();
   } catch (error) {
     known = `the library cannot be stored (${systemCodeOf(error) ?? error})`;
@@ -77,10 +70,10 @@ function findLibrary(): ObserverLibrary | string {
     if (folder === undefined) continue;
     const library = { path: join(folder, name), folder };
     const failure = existsSync(library.path) ? undefined : provide(library.path, name);
-    if (failure !== undefined) return failure;
     removeAbandonedRecords(folder);
-    if (orElse(() => loads(library), false)) return library;
-    why = "the library does not load";
+    // The next place may work if this one is full, or mounted `noexec`.
+    if (failure === undefined && orElse(() => loads(library), false)) return library;
+    why = failure ?? "the library does not load";
   }
   return why;
 }
@@ -92,7 +85,7 @@ const run = (program: string, args: readonly string[], env = process.env) =>
   spawnSync(program, args, { env, encoding: "utf8", timeout: observerLimits.commandMs });
 
 function libraryName(): string {
-  const sources = ["observe.c", "exec-checks.h"].map((name) =>
+  const sources = ["observe.c", "records.h", "exec-checks.h"].map((name) =>
     readFileSync(sourceFile(name), "utf8"),
   );
   const digest = hash("sha256", JSON.stringify([sources, compilerOptions])).slice(0, 12);
@@ -100,17 +93,19 @@ function libraryName(): string {
   return `observe-${digest}-${process.arch}-${version ? `glibc${version}` : "libc"}.so`;
 }
 
-/** Returns undefined unless the folder is this user's alone, since whoever can write to it can run code. */
+/** Whether the folder is this user's alone. Whoever can write to it can run code in our programs. */
+function isPrivate(folder: string): boolean {
+  const found = entryAt(folder);
+  if (!found?.isDirectory()) return false;
+  return found.uid === process.geteuid?.() && (found.mode & 0o077) === 0;
+}
+
 function privateFolderIn(place: string): string | undefined {
-  const user = process.getuid?.();
-  const folder = join(place, `acme-observe-${user}`);
+  const folder = resolve(place, `acme-observe-${process.geteuid?.()}`);
   // LD_PRELOAD has no way to quote these characters.
   if (/[\s:$]/.test(folder)) return undefined;
   orElse(() => mkdirSync(folder, { mode: 0o700 }), undefined);
-  const found = entryAt(folder);
-  return found?.isDirectory() && found.uid === user && (found.mode & 0o077) === 0
-    ? folder
-    : undefined;
+  return orElse(() => isPrivate(folder), false) ? folder : undefined;
 }
 
 /** Puts the library at `path`, from the cache or the compiler. Returns why that failed, if it did. */
@@ -121,7 +116,8 @@ function provide(path: string, name: string): string | undefined {
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
   const args = [...compilerOptions, "-o", compiled, sourceFile("observe.c"), "-ldl"];
-  const { status, error } = run(compiler, args, { PATH: `/usr/bin:/bin:${process.env.PATH}` });
+  const env = { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: dirname(path) };
+  const { status, error } = run(compiler, args, env);
   if (status !== 0) {
     cleanUpSync(compiled);
     return systemCodeOf(error) === "ENOENT"
@@ -139,7 +135,8 @@ function copyWhole(from: string, to: string): boolean {
   const partial = `${to}.${randomUUID()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });
-    copyFileSync(from, partial);
+    // `copyFileSync` would keep the owner, but the library checks that its file is the user's.
+    writeFileSync(partial, readFileSync(from), { mode: 0o755 });
     renameSync(partial, to);
     return true;
   } catch {
@@ -169,7 +166,10 @@ export function checkProgram(
     ACME_CHECK_PROGRAM: program,
   };
   const timeout = observerLimits.commandMs;
-  const { status } = spawnSync("/bin/sh", ["-c", ":"], { env, cwd, timeout, stdio: "ignore" });
-  const text = records.close();
-  return status === 0 ? text : "";
+  try {
+    const { status } = spawnSync("/bin/sh", ["-c", ":"], { env, cwd, timeout, stdio: "ignore" });
+    return status === 0 ? records.read() : "";
+  } finally {
+    records.close();
+  }
 }
