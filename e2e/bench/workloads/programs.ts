@@ -3,13 +3,22 @@
 import type { Workload } from "../workload.js";
 
 /** @param keeps - what programs write is returned, and goes into a file for each */
-const runs = (name: string, what: string, { keeps = false, isMap = true } = {}): Workload => ({
+const runs = (
+  name: string,
+  what: string,
+  { keeps = false, isMap = true, isStored = false } = {},
+): Workload => ({
   name,
   measures: `2,000 times ${what}, on 2 workers`,
   others: ["hyperqueue"],
   async run(repetition) {
     const tasks = repetition.quick ? 500 : 2_000;
-    const { figures, ...cpu } = await repetition.runProgram("programs", 2, { tasks, keeps, isMap });
+    const { figures, ...cpu } = await repetition.runProgram("programs", 2, {
+      tasks,
+      keeps,
+      isMap,
+      isStored,
+    });
     const cpuSeconds = cpu.clientSeconds + cpu.schedulerSeconds + cpu.workerSeconds;
     return {
       "time (ms/program)": (figures.seconds! * 1000) / tasks,
@@ -20,6 +29,9 @@ const runs = (name: string, what: string, { keeps = false, isMap = true } = {}):
 
 export const programs = [
   runs("programs", "/bin/true as a map"),
+  runs("programs-observed", "/bin/true as a map with a packed run folder, observed", {
+    isStored: true,
+  }),
   runs("programs-logged", "/bin/echo as a map, with a log for each", { keeps: true }),
   runs("programs-single", "/bin/true, each a task of its own", { isMap: false }),
 ];
