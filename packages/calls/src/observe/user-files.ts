@@ -7,6 +7,7 @@ import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import { type PlaceLists, readPlaceLists } from "@acme/python";
+import { statOf } from "@acme/runs/write";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 
@@ -22,7 +23,7 @@ const systemFolders = [
 ];
 /** Where programs keep their packages and state, below the home folder. */
 const toolFolders = [
-  ...[".local/bin", ".local/lib", ".local/state", ".local/share/octave", ".local/share/mamba"],
+  ...[".local/lib", ".local/state", ".local/share/octave", ".local/share/mamba"],
   ...["packages", "compiled", "artifacts", "registries", "logs", "juliaup", "scratchspaces"].map(
     (name) => `.julia/${name}`,
   ),
@@ -42,17 +43,50 @@ const toolFolders = [
   ...[".config/git", ".config/fontconfig", ".config/lmod", ".config/octave", ".config/acme"],
 ];
 /** Variables with lists of folders that belong to a system of environment modules. */
-const moduleVariables = ["MODULEPATH", "MODULESHOME", "LMOD_PKG"];
+const moduleVariables = ["MODULEPATH", "MODULESHOME", "LMOD_PKG", "LMOD_ROOT"];
 /** Files in the home folder that set up a login or a tool. */
 const loginFile =
   /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?|(?:conda|mamba|input|module|wget|curl)rc|gitconfig|Xauthority|netrc)$/;
-const libraryFolder =
-  /\/(?:node_modules|modulefiles|lmod|\.git|lib(?:64)?\/(?:python\d\.\d+t?|perl5|ruby\/gems))\//;
-/** The parts of an installation. Other folders beside them may hold data. */
-const installedPart =
-  /^(?:s?bin|lib(?:32|64|exec)?|share|etc|conf|include|man|opt|ssl|jre|pkgs|conda(?:bin|-meta)|\w+-conda\w*-linux-gnu|toolbox|sys|resources|pyvenv\.cfg|release)$/;
-/** As in `samtools/1.9`, `jdk-17.0.2` and `R2023a`. */
-const version = /\d\.\d|^R20\d\d[ab]$/;
+const libraryFolder = /\/(?:node_modules|\.git|lib(?:64)?\/python\d\.\d+t?)\//;
+/** Within the project, folders of these names may hold the user's own code. */
+const outerLibraryFolder = /\/(?:modulefiles|lib(?:64)?\/(?:perl5|ruby\/gems))\//;
+
+/** A kind of installed software: how to recognize its folder, and which entries of that belong to it. */
+interface Installation {
+  readonly parts: RegExp;
+  isAt(name: string, has: (entry: string) => boolean): boolean;
+}
+
+/** Other entries of an installation's folder may be data, so they remain the user's. */
+const installations: readonly Installation[] = [
+  {
+    parts:
+      /^(?:s?bin|lib(?:64|exec)?|share|etc|include|man|opt|ssl|pkgs|conda(?:bin|-meta)|\w+-conda\w*-linux-gnu)$/,
+    isAt: (_, has) => has("conda-meta"),
+  },
+  {
+    parts: /^(?:bin|lib(?:64)?|share|etc|include|pyvenv\.cfg)$/,
+    isAt: (_, has) => has("pyvenv.cfg"),
+  },
+  {
+    parts: /^(?:bin|lib|conf|jre|release)$/,
+    isAt: (_, has) => has("bin/java") && has("lib"),
+  },
+  {
+    parts: /^(?:bin|etc|sys|toolbox|resources)$/,
+    isAt: (_, has) => has("bin/matlab") && has("toolbox"),
+  },
+  {
+    // What `make install` leaves in a folder such as `samtools/1.9`. A user's `pipeline-1.2` is likely
+    // to have only `bin` of these folders, or to be a checkout.
+    parts: /^(?:s?bin|lib(?:32|64|exec)?|share|etc|include|man)$/,
+    isAt: (name, has) =>
+      /\d\.\d/.test(name) &&
+      has("bin") &&
+      ["lib", "lib64", "share", "include"].some(has) &&
+      !has(".git"),
+  },
+];
 
 /** Returns each folder with and without links, and with a final slash. */
 function prefixesOf(folders: readonly string[]): string[] {
@@ -70,6 +104,8 @@ export class UserFiles {
   /** The folders of the system and of tools. */
   readonly #foreign: readonly string[];
   readonly #temporary: readonly string[];
+  /** The starts of the temporary folders' paths within folders that may also hold data. */
+  readonly #temporaryAmongData: readonly string[];
   readonly #temporaryNames: readonly string[];
   readonly #searchPath: readonly string[];
   readonly #home = prefixesOf([homedir()]);
@@ -91,11 +127,17 @@ export class UserFiles {
       ),
       ...valuesOf([...lists.cacheVariables, ...moduleVariables]),
     ]);
+    // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
+    const chosen = valuesOf(lists.temporaryVariables);
+    const { temporaryNames } = lists;
     this.#temporary = prefixesOf([
       ...lists.temporaryFolders,
-      ...valuesOf(lists.temporaryVariables),
+      ...chosen.filter((one) => /te?mp/i.test(basename(one))),
     ]);
-    this.#temporaryNames = lists.temporaryNames;
+    this.#temporaryAmongData = prefixesOf(chosen).flatMap((root) =>
+      temporaryNames.map((name) => root + name),
+    );
+    this.#temporaryNames = temporaryNames;
     this.#searchPath = prefixesOf(valuesOf(["PATH"]));
     this.#patterns = {
       packageFolder: new RegExp(lists.packageFolder),
@@ -114,8 +156,7 @@ export class UserFiles {
     }
     if (!getOrInsert(this.#isUsersFolder, folder, () => !this.#isForeign(folder))) return false;
     if (this.#home.includes(folder) && loginFile.test(name)) return false;
-    const isLibrary = /\.so(?:\.|$)/.test(name) && /\/lib(?:64)?\//.test(folder);
-    if ((isLibrary && !this.#isInProject(folder)) || name === "slurm.conf") return false;
+    if (name === "slurm.conf" || this.#isInstalledLibrary(folder, name)) return false;
     return !this.#patterns.cacheFile.test(path) && !this.#isInstalledPart(path);
   }
 
@@ -123,6 +164,13 @@ export class UserFiles {
   hasProgram(path: string): boolean {
     const isOnPath = this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path);
     return !isOnPath && this.has(path);
+  }
+
+  /** A shared library in the user's own folder may be one that the user develops. */
+  #isInstalledLibrary(folder: string, name: string): boolean {
+    const isLibrary = /\.so(?:\.|$)/.test(name) && /\/lib(?:64)?\//.test(folder);
+    if (!isLibrary || this.#isInProject(folder)) return false;
+    return (statOf(folder)?.uid ?? process.getuid?.()) !== process.getuid?.();
   }
 
   #isInProject(path: string): boolean {
@@ -137,6 +185,10 @@ export class UserFiles {
     );
     if (packageFolder.test(folder) || cacheFolder.test(inner) || libraryFolder.test(inner))
       return true;
+    if (!this.#isInProject(folder) && outerLibraryFolder.test(folder)) return true;
+    const isMade = (start: string) =>
+      folder.startsWith(start) && !this.#isBesideProject(folder, join(dirname(start), "/"));
+    if (this.#temporaryAmongData.some(isMade)) return true;
     const isBelow = (root: string) =>
       folder.startsWith(root) && !this.#isBesideProject(folder, root);
     if (this.#foreign.some(isBelow)) return true;
@@ -158,8 +210,7 @@ export class UserFiles {
   }
 
   #isInInstallation(folder: string): boolean {
-    if (this.#project.some((one) => one.startsWith(join(folder, "/"))) || folder === "/")
-      return false;
+    if (this.#holdsProject(folder) || folder === "/") return false;
     const isRPackage = () => existsSync(join(folder, "Meta/package.rds"));
     return getOrInsert(
       this.#isInstallation,
@@ -169,14 +220,20 @@ export class UserFiles {
     );
   }
 
-  /** Whether this is a standard part of a conda or virtual environment, or of a versioned installation. */
+  /** Whether this is a standard entry of an installation's folder. */
   #isInstalledPart(path: string): boolean {
-    if (!installedPart.test(basename(path))) return false;
+    const kinds = installations.filter(({ parts }) => parts.test(basename(path)));
     const prefix = dirname(path);
-    const has = (name: string) => existsSync(join(prefix, name));
-    if (has("conda-meta") || has("pyvenv.cfg")) return true;
-    const isNear =
-      this.#isInProject(path) || this.#project.some((one) => one.startsWith(`${prefix}/`));
-    return !isNear && version.test(basename(prefix)) && has("bin");
+    // After `python -m venv .`, the user's own `bin` and `lib` are mixed with those of the environment.
+    if (kinds.length === 0 || this.#holdsProject(prefix)) return false;
+    // A link such as `current` hides the version. Within the project, a version proves nothing.
+    const name = this.#isInProject(path)
+      ? ""
+      : basename(orElse(() => realpathSync(prefix), prefix));
+    return kinds.some(({ isAt }) => isAt(name, (entry) => existsSync(join(prefix, entry))));
+  }
+
+  #holdsProject(folder: string): boolean {
+    return this.#project.some((one) => one.startsWith(join(folder, "/")));
   }
 }
