@@ -57,11 +57,9 @@ export function nativeFiles(records: NativeRecords, rules: NativeRules): NativeF
   const { gaps } = activity;
   return {
     reads: inputs.map(({ path, stamp }) => [path, stamp, "native"]),
-    rewritten: activity.rewritten.map(({ path, stats }) => [
-      path,
-      stampFrom(path, stats),
-      "rewritten",
-    ]),
+    rewritten: activity.rewritten
+      .filter(({ path }) => isForeign(path))
+      .map(({ path, stats }) => [path, stampFrom(path, stats), "rewritten"]),
     wrote: activity.writes.filter(isForeign),
     fresh: inputs.flatMap(({ path, isFresh }) => (isFresh && gaps.length > 0 ? path : [])),
     gaps,

@@ -87,11 +87,10 @@ function normalized(path: string): string {
 const isSameVersion = (a: FileStats, b: FileStats | undefined): boolean =>
   a.size === b?.size && a.mtimeMs === b.mtimeMs && a.ino === b.ino;
 
-function hasAncestorIn(paths: ReadonlySet<string>, path: string): boolean {
-  for (let folder = dirname(path); folder !== "/"; folder = dirname(folder)) {
-    if (paths.has(folder)) return true;
-  }
-  return false;
+function ancestorsOf(path: string): string[] {
+  const folders: string[] = [];
+  for (let folder = dirname(path); folder !== "/"; folder = dirname(folder)) folders.push(folder);
+  return folders;
 }
 
 class CallFiles {
@@ -118,32 +117,35 @@ class CallFiles {
     const reads = new Map<string, FileStats>();
     const rewritten = new Map<string, FileStats>();
     const seen = new Set<string>();
+    // The times of an unpacked file are old, and its folder may have been moved since.
+    const isOwn = (path: string) => [path, ...ancestorsOf(path)].some((one) => seen.has(one));
     for (const record of this.#records) {
       const { kind, path: given, otherPath, stats = absent } = record;
       const path = "RUXN".includes(kind) ? this.#inputName(record) : undefined;
-      const isFirstUse = !seen.has(path ?? "") && !seen.has(otherPath);
       if (kind === "W" || kind === "M") seen.add(given).add(otherPath || given);
       if (path === undefined) continue;
       if (!this.#isChanged(path) && !this.#written.has(otherPath)) {
         // A call may wait for a file to appear.
         if ((reads.get(path) ?? absent) === absent) reads.set(path, stats);
-      } else if (
-        kind !== "N" &&
-        isFirstUse &&
-        stats.ctimeMs < this.#rules.startMs &&
-        stats.size > 0
-      ) {
+      } else if (this.#isOlder(stats) && !isOwn(path) && !seen.has(otherPath)) {
         rewritten.set(path, statOf(path) ?? absent);
       }
     }
     const left = [...this.#outputs].filter((path) => entryAt(path) !== undefined);
+    // The removal of a folder is recorded, but not its creation.
+    const folders = new Set([...this.#written].flatMap(ancestorsOf));
     const gone = [...this.#removed].filter(
-      (path) => !this.#written.has(path) && this.#isUsers(path),
+      (path) => !this.#written.has(path) && !folders.has(path) && this.#isUsers(path),
     );
     const listed = (files: Map<string, FileStats>) =>
       [...files].map(([path, stats]) => ({ path, stats }));
     const writes = [...new Set([...left, ...gone, ...rewritten.keys()])];
     return { reads: listed(reads), rewritten: listed(rewritten), writes };
+  }
+
+  /** Whether a version had content before the call. The call's own `chmod` or `ln` renews only its ctime. */
+  #isOlder({ size, mtimeMs, ctimeMs }: FileStats): boolean {
+    return size > 0 && Math.min(mtimeMs, ctimeMs) < this.#rules.startMs;
   }
 
   #isChanged(path: string): boolean {
@@ -190,7 +192,7 @@ class CallFiles {
     const isLinked = otherPath !== "" && otherPath !== path;
     const isOwnLink =
       isLinked &&
-      (this.#isChanged(path) || hasAncestorIn(this.#written, path)) &&
+      (this.#isChanged(path) || ancestorsOf(path).some((one) => this.#written.has(one))) &&
       !this.#written.has(otherPath);
     return (isOwnLink ? [otherPath] : [path, otherPath]).find((one) => this.#isUsers(one));
   }
