@@ -98,8 +98,14 @@ export class Fingerprints {
   #namedChange(print: Fingerprint): FileChange | undefined {
     const { id, revision, groups } = print;
     if (groups.length === 0) return undefined;
-    const { named = [] } = this.#facts.observations.of(id, revision) ?? {};
-    const atStart = new Map(named.map(([path, version]) => [path, version]));
+    const { observations, table } = this.#facts;
+    const { named = [] } = observations.of(id, revision) ?? {};
+    // Each `chmod +x` of another call gives a program's file a new ctime, and no such version has a hash.
+    const isPlanned = ([path, version]: FileRead) =>
+      observations.opened.has(path) && differsOnlyInMode(version, table.at(path, revision));
+    const atStart = new Map(
+      named.filter((read) => !isPlanned(read)).map(([path, version]) => [path, version]),
+    );
     const isOthers = this.#ofOtherCalls(print);
     let first: FileChange | undefined;
     for (const group of groups) {
@@ -156,6 +162,9 @@ export class Fingerprints {
       return undefined;
     }
     const [latest, now] = [table.latest(path), present.get(path)] as [FileVersion, FileVersion];
+    // A file that is too large to hash may have been given a hard link by a call.
+    const isUnhashed = !before.sha256 && this.#facts.observations.opened.has(path);
+    if (isUnhashed && this.#hasOnlyNewMode(path, before)) return undefined;
     const isNew = !hasSameSizeAndTime(latest, now) && !hasSameContent(latest, now);
     const isAfterRun = (now.ctimeMs ?? 0) > activeUntilMs;
     const isStrict = isNew && (group.kind === "needed" || (group.kind !== "folder" && isAfterRun));
@@ -213,7 +222,7 @@ export class Fingerprints {
   #hasOnlyNewMode(path: string, before: FileStamp): boolean {
     const now = this.#facts.present.get(path);
     const isDuringRun = (now?.ctimeMs ?? 0) <= this.#facts.activeUntilMs;
-    return isDuringRun && isUntouched({ ...before, ctimeMs: undefined }, now);
+    return isDuringRun && differsOnlyInMode(before, now);
   }
 
   /**
@@ -277,6 +286,9 @@ export class Fingerprints {
     return changed?.[0];
   }
 }
+
+const differsOnlyInMode = (before: FileStamp, now: FileStamp | undefined): boolean =>
+  before.ctimeMs !== now?.ctimeMs && isUntouched({ ...before, ctimeMs: undefined }, now);
 
 const isNativeRead = ([, , how]: FileRead): boolean => how !== undefined;
 
