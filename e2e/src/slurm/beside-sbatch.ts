@@ -13,34 +13,40 @@ import { expect } from "vitest";
 import { program } from "../harness/acme-command.js";
 import type { SlurmFarm } from "./farm.js";
 
-interface ScriptCase {
+export interface ScriptCase {
   readonly name: string;
   readonly words: string;
   readonly files: Readonly<Record<string, string>>;
 }
 
-const text = readFileSync(new URL("./fixtures/array-scripts.txt", import.meta.url), "utf8");
+/** Parses a file in the format of `fixtures/array-scripts.txt`. */
+export const readScriptCases = (file: URL): ScriptCase[] =>
+  readFileSync(file, "utf8")
+    .split(/^=== /m)
+    .slice(1)
+    .map((section) => {
+      const [, name = "", words = "", rest = ""] = /^(.*?): (.*?)\n(.*)$/s.exec(section) ?? [];
+      const files = `job.sh\n${rest}`.split(/^--- /m).map((one) => one.split(/\n(.*)/s));
+      return { name, words, files: Object.fromEntries(files) };
+    });
 
-export const scriptCases = text
-  .split(/^=== /m)
-  .slice(1)
-  .map((section): ScriptCase => {
-    const [, name = "", words = "", rest = ""] = /^(.*?): (.*?)\n(.*)$/s.exec(section) ?? [];
-    const files = `job.sh\n${rest}`.split(/^--- /m).map((file) => file.split(/\n(.*)/s));
-    return { name, words, files: Object.fromEntries(files) };
-  });
+export const scriptCases = readScriptCases(
+  new URL("./fixtures/array-scripts.txt", import.meta.url),
+);
+
+/** The files that every case has. */
+export const commonFiles = {
+  "subjects.txt": "a\nb\nc\n",
+  "data/a.dat": "x\n",
+  "data/b.dat": "yy\n",
+  "data/c.dat": "zzz\n",
+};
 
 /** Creates a project folder that the nodes can see. */
 export function scriptFolder(farm: SlurmFarm, files: ScriptCase["files"]): string {
   const folder = mkdtempSync(join(farm.shared, "script-"));
-  const data = {
-    "subjects.txt": "a\nb\nc\n",
-    "data/a.dat": "x\n",
-    "data/b.dat": "yy\n",
-    "data/c.dat": "zzz\n",
-  };
   for (const name of ["logs", "out"]) mkdirSync(join(folder, name));
-  for (const [name, content] of Object.entries({ ...data, ...files })) {
+  for (const [name, content] of Object.entries({ ...commonFiles, ...files })) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), content);
   }

@@ -9,7 +9,8 @@ import { NfsGuest, type NfsVersion } from "./nfs-guest.js";
 
 const slow = { timeout: 900_000 };
 
-export function itWorksOnNfs(version: NfsVersion): void {
+/** Returns the user's shell, for further tests in the same guest. */
+export function itWorksOnNfs(version: NfsVersion): LoginShell {
   let guest: NfsGuest;
   const shell: LoginShell = (script) => guest.asUser(script);
 
@@ -58,4 +59,5 @@ export function itWorksOnNfs(version: NfsVersion): void {
   });
 
   itRunsMainFeatures(shell);
+  return shell;
 }
