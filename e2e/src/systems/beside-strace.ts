@@ -145,9 +145,9 @@ export async function expectSameAsStrace(
 ): Promise<void> {
   const project = await TracedProject.create(shell, one);
   const first = await project.submit(options);
-  expect(first.exitCode, `${first.stderr}\n${await project.run("tail *.out logs/* || true")}`).toBe(
-    0,
-  );
+  const report = "acme results .acme-sbatch/job.sh 2>&1; tail -n 20 *.out logs/* 2>&1";
+  const details = first.exitCode === 0 ? [] : await project.run(`set +e; ${report}; true`);
+  expect(first.exitCode, [first.stderr, ...details].join("\n")).toBe(0);
   const ours = await project.stored(first.stdout.trim());
   const traced = await project.traced(first.indices);
   expect(traced.length).toBeGreaterThan(0);
