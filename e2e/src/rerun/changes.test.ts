@@ -354,7 +354,7 @@ def change(day): return load(day) - ${other}`;
   },
 );
 
-test("without observation, files of a shared folder stay input after a touch or a correction during the run", async () => {
+test("unobserved files of a shared folder stay input after a touch or a correction during the run", async () => {
   // The last call stands for a person who corrects the first call's file just then.
   const script = "cat $1/$2; [ $2 != c ] || [ ! -e correction ] || mv correction $1/a";
   const files = { "data/a": "1", "data/b": "2", "data/c": "3", correction: "10" };

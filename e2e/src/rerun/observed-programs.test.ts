@@ -58,8 +58,9 @@ test.each(firstInCi(1, modes))(
   "samples that arrive during a run are not taken for output: %s",
   async (_, flags) => {
     const wait = "touch waiting; until [ -e arrived ]; do sleep 0.05; done\n";
+    const print = "cat $" + "{files[$SLURM_ARRAY_TASK_ID]}\n";
     const project = new Project({
-      "job.sh": `${header("0-1%1")}files=(in/*.dat)\nbash -c "$(printf %s '${wait}')"\ncat \${files[$SLURM_ARRAY_TASK_ID]}\n`,
+      "job.sh": `${header("0-1%1")}files=(in/*.dat)\nbash -c "$(printf %s '${wait}')"\n${print}`,
       ...{ "in/x.dat": "1", "in/y.dat": "2" },
     });
     const first = project.succeeds("sbatch", ...flags, "job.sh");

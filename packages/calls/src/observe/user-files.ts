@@ -39,14 +39,20 @@ const toolFolders = [
     ".matlab",
     ".MathWorks",
   ],
+  ...[".pyenv", ".rbenv", ".asdf", ".nvm", ".sdkman", ".local/share/uv", ".local/share/mise"],
   ...[".lmod.d", ".module", ".spack", ".ssh", ".parallel", ".duckdb", ".fontconfig", ".ncbi"],
   ...[".config/git", ".config/fontconfig", ".config/lmod", ".config/octave", ".config/acme"],
 ];
-/** Variables with lists of folders that belong to a system of environment modules. */
-const moduleVariables = ["MODULEPATH", "MODULESHOME", "LMOD_PKG", "LMOD_ROOT"];
+/** Variables with lists of folders that belong to environment modules or to a version manager. */
+const softwareVariables = [
+  ...["MODULEPATH", "MODULESHOME", "LMOD_PKG", "LMOD_ROOT"],
+  ...["PYENV_ROOT", "RBENV_ROOT", "ASDF_DATA_DIR", "NVM_DIR", "SDKMAN_DIR"],
+];
 /** Files in the home folder that set up a login or a tool. */
-const loginFile =
-  /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?|(?:conda|mamba|input|module|wget|curl)rc|gitconfig|Xauthority|netrc)$/;
+const loginFiles = [
+  /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?)$/,
+  /^\.(?:(?:conda|mamba|input|module|wget|curl|net)rc|gitconfig|Xauthority)$/,
+];
 const libraryFolder = /\/(?:node_modules|\.git|lib(?:64)?\/python\d\.\d+t?)\//;
 /** Within the project, folders of these names may hold the user's own code. */
 const outerLibraryFolder = /\/(?:modulefiles|lib(?:64)?\/(?:perl5|ruby\/gems))\//;
@@ -125,7 +131,7 @@ export class UserFiles {
       ...[...lists.toolFolders, ...toolFolders].map((one) =>
         join(homedir(), one.replace(/^~/, "")),
       ),
-      ...valuesOf([...lists.cacheVariables, ...moduleVariables]),
+      ...valuesOf([...lists.cacheVariables, ...softwareVariables]),
     ]);
     // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
     const chosen = valuesOf(lists.temporaryVariables);
@@ -155,7 +161,7 @@ export class UserFiles {
       this.#isInstallation.clear();
     }
     if (!getOrInsert(this.#isUsersFolder, folder, () => !this.#isForeign(folder))) return false;
-    if (this.#home.includes(folder) && loginFile.test(name)) return false;
+    if (this.#home.includes(folder) && loginFiles.some((one) => one.test(name))) return false;
     if (name === "slurm.conf" || this.#isInstalledLibrary(folder, name)) return false;
     return !this.#patterns.cacheFile.test(path) && !this.#isInstalledPart(path);
   }
