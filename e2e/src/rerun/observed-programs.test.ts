@@ -29,6 +29,21 @@ test("a corrected file that only a list names warns a repeat, and an update reru
   expect(project.takeCalls()).toEqual([]);
 });
 
+itInSoak("a call that skips its existing output stays outdated until it writes it", async () => {
+  const project = new Project({
+    "job.sh": `${header("1-2")}f=$(sed -n "\${SLURM_ARRAY_TASK_ID}p" list)\n[ -e $f.out ] || sort $f > $f.out\n`,
+    ...{ list: "a.dat\nb.dat\n", "a.dat": "1\n", "b.dat": "2\n" },
+  });
+  await project.succeeds("sbatch", "job.sh");
+  project.write({ "b.dat": "20\n" });
+  await project.succeeds("sbatch", "--update", "job.sh");
+  expect(await project.succeeds("sbatch", "job.sh")).toMatch(/WARNING.*b\.dat changed/);
+  rmSync(project.path("b.dat.out"));
+  await project.succeeds("sbatch", "--update", "job.sh");
+  expect(readFileSync(project.path("b.dat.out"), "utf8")).toBe("20\n");
+  expect(await project.succeeds("sbatch", "job.sh")).not.toContain("WARNING");
+});
+
 itInSoak("a corrected file of a glob refuses a repeat, and outdates only its call", async () => {
   const project = new Project({
     "job.sh": `${header("0-2")}${counted}files=(in/*)\ncat \${files[$SLURM_ARRAY_TASK_ID]}\n`,

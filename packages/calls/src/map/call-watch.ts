@@ -198,6 +198,11 @@ export class CallWatch implements CallFiles {
       changed: files.fresh,
       gaps: this.#task.newGaps(files.gaps),
     });
+    // A first attempt without any file needs no record.
+    const isRecorded = this.#rules.replaces || Object.keys(this.#reported).length > 0;
+    if (isRecorded && this.#isFullyObserved && files.wrote.every((path) => logs.includes(path))) {
+      this.#reported = { ...this.#reported, wroteOnlyLogs: true };
+    }
   }
 
   observe(process: ObservedProcess, seen: ObservedFiles): void {

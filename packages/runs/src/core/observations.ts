@@ -19,6 +19,8 @@ export interface ObservedCall {
   readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
   /** The files that the call wrote or may have written. */
   readonly outputs: string[];
+  /** Whether the call has left files besides its logs, in this revision or in the one whose work it skipped. */
+  readonly hasFiles: boolean;
 }
 
 /** The calls during which a file changed. */
@@ -27,6 +29,24 @@ interface Changes {
   readonly calls: Map<number, number>;
   /** True if one call saw it change in two revisions, which shows that the call writes it. */
   isRepeated: boolean;
+}
+
+/**
+ * Starts a call's record for a new revision. A program that wrote files before and now writes none has skipped
+ * its work, as in `[ -e out ] && exit`. Its files are then as old as the inputs that it read before.
+ */
+function nextRevision(before: ObservedCall | undefined, line: FilesLine): ObservedCall {
+  const { revision, reads = [], wroteOnlyLogs = false } = line;
+  const hasSkipped = wroteOnlyLogs && before?.hasFiles === true;
+  const reread = new Set(reads.map(([path]) => path));
+  return {
+    revision,
+    named: [],
+    reads: hasSkipped ? before.reads.filter(([path]) => !reread.has(path)) : [],
+    lasting: [],
+    outputs: [],
+    hasFiles: hasSkipped || !wroteOnlyLogs,
+  };
 }
 
 export class Observations {
@@ -83,10 +103,7 @@ export class Observations {
     for (const read of line.lasting ?? []) ofProcess.push(read);
     const before = this.calls.get(i);
     if (line.state === "failed" || i === anyCall || revision < (before?.revision ?? 0)) return;
-    const call: ObservedCall =
-      before?.revision === revision
-        ? before
-        : { revision, named: [], reads: [], lasting: [], outputs: [] };
+    const call = before?.revision === revision ? before : nextRevision(before, line);
     for (const read of line.named ?? []) call.named.push(read);
     for (const read of line.reads ?? []) call.reads.push(read);
     for (const path of [...wrote, ...appeared, ...changed]) {
