@@ -57,6 +57,22 @@ export class NoQueueError extends AcmeError {
   }
 }
 
+/** SLURM has refused the job that `acme sbatch --parsable` would print. */
+export class OutcomeJobError extends AcmeError {
+  readonly code = "OUTCOME_JOB_REFUSED";
+  /** What sbatch said. */
+  readonly complaint: string;
+
+  constructor(complaint: string, cause: unknown) {
+    super(
+      `nothing was submitted, because the job that stands for the run under --parsable was refused: ` +
+        `${complaint}. Without --parsable, start the next step after --wait, or with --then`,
+      { cause },
+    );
+    this.complaint = complaint;
+  }
+}
+
 /** A batch script, or something that it reads, has changed since some of its calls were made. */
 export class ScriptChangedError extends AcmeError {
   readonly code = "SCRIPT_CHANGED";

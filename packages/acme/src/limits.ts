@@ -70,4 +70,13 @@ export const sbatchLimits = Object.freeze({
   nameChars: 60,
   /** For how many indices a dry run looks for a file, before it leaves out a word that contains the index. */
   indicesTriedForPath: 100,
+  /** Timeout for the commands of SLURM that concern the job of `--parsable`. */
+  commandMs: 120_000,
+  /** The memory and time of that job, and how long it is held back if the submitting command is killed. */
+  outcomeJobMib: 300,
+  outcomeJobMinutes: 5,
+  outcomeJobHoldMinutes: 30,
+  /** How long it waits for a run that has no job, before it requeues itself, and how often it looks. */
+  outcomeWaitMs: 30_000,
+  outcomePollMs: 2_000,
 });

@@ -169,6 +169,7 @@ function detachedRows({ detached }: RunDescription): [string, string][] {
     ["time left", secondsLeft !== undefined && `about ${formatClock(secondsLeft)}`],
     ["coordinator", coordinator],
     ["worker jobs", alike.join(", ")],
+    ["queued", detached.queued?.join(", ")],
     ["dashboard", dashboard?.link],
     ["", dashboard && wayToDashboard(dashboard)],
     ["log", log],

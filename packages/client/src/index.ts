@@ -124,6 +124,11 @@ export type {
 export { clientLimits } from "./limits.js";
 export { localResources } from "./local-size.js";
 export {
+  submissionOutcome,
+  submitAfterRun,
+  takesWaiting,
+} from "./parallel-map/control/submission-outcome.js";
+export {
   type CallArguments,
   type CallDone,
   type CallFailed,

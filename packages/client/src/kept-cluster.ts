@@ -98,6 +98,14 @@ export interface RunJobs {
   list(): Promise<readonly RunJob[]>;
   /** Cancels the matching jobs, and resolves when they have left the queue. */
   cancel(which: (job: RunJob) => boolean): Promise<void>;
+  /**
+   * Keeps a job waiting until the run's jobs have ended. It ends with the outcome of this submission
+   * (`isOwn`), or of one that waits for it.
+   */
+  addOutcomeJob(job: string, facts: { readonly isOwn: boolean }): void;
+  /** Whether an answer of the queue has shown that the user cancelled the run's own outcome job. */
+  isOutcomeJobCancelled(): boolean;
+  cancelOutcomeJob(job: string): Promise<void>;
   /** Returns the job's cluster if the job was killed for exceeding its memory, and otherwise undefined. */
   killedForMemory(job: string): Promise<string | undefined>;
 }

@@ -5,7 +5,7 @@ import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { Submission } from "./core/index.js";
 import type { Takeover } from "./detached/found-jobs.js";
-import type { BatchDriver, JobRef } from "./drivers/driver.js";
+import type { BatchDriver, JobRef, JobStatus } from "./drivers/driver.js";
 import type { ResolvedJob } from "./options/job-options.js";
 import type { HeldScheduler } from "./scheduler/scheduler-option.js";
 import type { CommandRunner } from "./shell/commands.js";
@@ -34,6 +34,8 @@ export interface KeptParts extends Takeover {
   /** Records submitted jobs, so that later processes can find them. */
   submitted(refs: readonly JobRef[], submission: Submission): void;
   cancelling(refs: readonly JobRef[]): void;
+  /** Receives each answer of the queue. */
+  readonly listed: (statuses: readonly JobStatus[]) => void;
 }
 
 export interface ClusterParts {

@@ -83,7 +83,7 @@ export async function startParts(
     // Build the scripts first, so that options which the driver rejects fail before a scheduler is started.
     const { scriptWith, ...scripts } = scriptsOf(driver, run ? keptJob(job) : job, where, options);
     const poll = new QueuePoll(driver, commands);
-    const queue = { driver, poll, job, startGate: scripts.startGate };
+    const queue = { driver, commands, poll, job, startGate: scripts.startGate };
     const kept = run && keeper && (await keptParts(run, keeper, queue, scriptWith));
     const scheduler = await (place.in === "job"
       ? inJob(system, making, place)

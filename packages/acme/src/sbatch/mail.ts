@@ -33,6 +33,14 @@ export function endMail(directives: Directives, jobName: string): string | undef
   return `if [ "$ACME_RUN_STATE" = done ] && [ "$ACME_FAILED" = 0 ]; then ${done}; else ${failed}; fi`;
 }
 
+/** Returns the options with which the job of `--parsable` sends the mail at the end, in place of an empty job. */
+export function endMailOptions(directives: Directives): string[] {
+  if (!wants(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return [];
+  const user = directives.get("mail-user");
+  const types = wants(directives, /^END$/) ? "END,FAIL" : "FAIL";
+  return [`--mail-type=${types}`, ...(user === undefined ? [] : [`--mail-user=${user}`])];
+}
+
 /** Returns the shell command for the mail at the start of the run's first job, or undefined if none is wanted. */
 export function beginMail(
   directives: Directives,

@@ -9,8 +9,6 @@ import { type Directives, directiveText } from "./directives.js";
 
 /** The options that cannot work, with the reason and the alternative. */
 const refused: Readonly<Record<string, string>> = {
-  parsable:
-    "a run has no single job id. It prints its folder; start the next step with --then, or after --wait",
   hold: "the jobs that a run submits later would be held too. Use --begin or --dependency",
   "test-only": "use --dry-run",
   wrap: "put the command into a script, or use acme map --shell --command",
@@ -35,7 +33,7 @@ export function refuseDirectives(directives: Directives): void {
 /** The options that acme carries out itself. All others are passed on to the jobs. */
 const ours = new Set([
   ...["array", "output", "error", "input", "open-mode", "chdir", "time", "account", "comment"],
-  ...["mail-type", "mail-user", "wait", "quiet", "verbose"],
+  ...["mail-type", "mail-user", "wait", "quiet", "verbose", "parsable"],
 ]);
 
 /** Returns the size of one call. @throws MapUsageError */

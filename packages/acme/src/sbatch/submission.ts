@@ -47,8 +47,8 @@ export function readSubmission(
   path: string,
   args: readonly string[],
   typed: Directives,
+  bytes = readScript(path),
 ): Submission {
-  const bytes = readScript(path);
   const text = bytes.toString();
   const { directives } = readHeader(text, path);
   takeVariables(process.env, directives);

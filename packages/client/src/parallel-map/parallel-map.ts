@@ -337,7 +337,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * ```
    */
   async detach(given: WithPerCall<DetachOptions, CallArguments<A>> = {}): Promise<DetachedRun> {
-    const { thenCommand, coordinator, coordinatorOptions, ...options } = optionsOf(given);
+    const { thenCommand, coordinator, coordinatorOptions, script, ...options } = optionsOf(given);
     if (options.allocation) {
       const option = spellingFor(options.advice)("allocation");
       throw new ArgumentError(
@@ -350,7 +350,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     new MapRun(definition);
     const run = await detachRun(
       definition,
-      { thenCommand, coordinator, coordinatorOptions },
+      { thenCommand, coordinator, coordinatorOptions, script },
       this.#earlier !== undefined,
     );
     this.#resultsContainer = run.resultsContainer;

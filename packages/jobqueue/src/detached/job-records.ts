@@ -44,6 +44,30 @@ export function recordCancelled(folder: string, refs: readonly JobRef[]): void {
 
 export const cancelledByRun = (folder: string): string[] => readAll(folder, "cancelled-");
 
+/** A job that ends with the outcome of a submission; see `outcome-jobs.ts`. */
+export interface OutcomeJob {
+  readonly ref: JobRef;
+  /** False if it stands for a later submission, which waits for this one. */
+  readonly isOwn: boolean;
+  /** The ids of the jobs that it was last made to wait for. */
+  readonly after?: readonly string[];
+}
+
+export const recordOutcomeJob = (folder: string, job: OutcomeJob): void =>
+  write(folder, `outcome-job-${job.ref.jobId}`, [job]);
+
+export const recordedOutcomeJobs = (folder: string): OutcomeJob[] =>
+  readAll(folder, "outcome-job-");
+
+/** What the queue has shown of the run's own outcome job. */
+type OutcomeEvent = "started" | "cancelled";
+
+export const recordOutcomeEvent = (folder: string, event: OutcomeEvent): void =>
+  write(folder, `outcome-${event}`, true);
+
+export const hasOutcomeEvent = (folder: string, event: OutcomeEvent): boolean =>
+  read(join(folder, `outcome-${event}.json`)) !== undefined;
+
 /** Records that the begin time or dependency of the run's first jobs has been met. */
 export const recordStart = (folder: string): void => write(folder, "started", [true]);
 

@@ -8,12 +8,14 @@ import { slotName } from "../core/index.js";
 import type { BatchDriver } from "../drivers/driver.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { HeldScheduler } from "../scheduler/scheduler-option.js";
+import type { CommandRunner } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
 import type { QueuePoll } from "../shell/queue-poll.js";
 import type { JobWatch } from "../shell/watchdog.js";
 import type { StartGate } from "../start-gate.js";
 import { hasAnyStarted, takeoverOf, workersTag } from "./found-jobs.js";
 import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
+import { OutcomeJobs } from "./outcome-jobs.js";
 
 const nothing = () => {};
 
@@ -57,6 +59,7 @@ export const launcherCommand = (
 
 interface KeptQueue {
   readonly driver: BatchDriver;
+  readonly commands: CommandRunner;
   readonly poll: QueuePoll;
   readonly job: ResolvedJob;
   readonly startGate?: StartGate | undefined;
@@ -66,7 +69,7 @@ interface KeptQueue {
 export async function keptParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
-  { driver, poll, job, startGate }: KeptQueue,
+  { driver, commands, poll, job, startGate }: KeptQueue,
   scriptWith: (directives: readonly string[]) => string,
 ): Promise<KeptParts> {
   const records = recordedJobs(folder);
@@ -88,13 +91,18 @@ export async function keptParts(
   };
   const logs =
     job.logDirectory === null ? "" : `; the output of the jobs is in ${job.logDirectory}`;
+  const outcomeJobs = new OutcomeJobs({ name: keeper.runName, folder }, driver, commands);
+  if (statuses !== undefined) void outcomeJobs.listed(statuses);
   return {
     ...takeover,
     detached: { ...takeover.detached, lastEnd: takeover.detached.lastEnd + logs },
     keeper,
     standbyScript: scriptWith(waits ? [waits] : []),
-    submitted: (jobs, { mark, isStandby }) =>
-      recordJobs(folder, jobs, { ...facts, mark, after: isStandby ? ownName : undefined }),
+    submitted: (jobs, { mark, isStandby }) => {
+      recordJobs(folder, jobs, { ...facts, mark, after: isStandby ? ownName : undefined });
+      void outcomeJobs.submitted(jobs);
+    },
+    listed: (all) => void outcomeJobs.listed(all),
     cancelling: (jobs) => recordCancelled(folder, jobs),
   };
 }

@@ -16,14 +16,17 @@ import { QueuePoll } from "../shell/queue-poll.js";
 import { candidateTag, type RunRecords, runJobOf } from "./found-jobs.js";
 import {
   cancelledByRun,
+  hasOutcomeEvent,
   type RecordedJob,
   recordCancelled,
   recordedJobs,
   recordedOptions,
   recordJobs,
+  recordOutcomeJob,
 } from "./job-records.js";
 import { type KeptSystem, startRecorded } from "./kept-cluster.js";
 import { launcherCommand } from "./kept-parts.js";
+import { OutcomeJobs, outcomeRef } from "./outcome-jobs.js";
 
 export class BatchRunJobs implements RunJobs {
   readonly mayCoordinate: boolean;
@@ -80,7 +83,10 @@ export class BatchRunJobs implements RunJobs {
     const { name: run, folder } = this.#run;
     for (const job of recordedJobs(folder)) this.#known.set(slotName(job.ref), job);
     const refs = [...this.#known.values()].map(({ ref }) => ref);
-    const statuses = await new QueuePoll(await this.#driver(), this.#commands).ask(refs);
+    const driver = await this.#driver();
+    const outcomeJobs = new OutcomeJobs(this.#run, driver, this.#commands);
+    const poll = new QueuePoll(driver, this.#commands, (all) => outcomeJobs.listed(all));
+    const statuses = await poll.ask(refs);
     const records: RunRecords = {
       run,
       jobs: this.#known,
@@ -107,6 +113,21 @@ export class BatchRunJobs implements RunJobs {
       // Ignore errors, since the next poll shows whether the jobs were cancelled.
       for (const command of driver.cancel(refs)) await this.#commands.run(command).catch(() => {});
       if (left.some(({ job }) => job.state === "running")) await sleep(shellLimits.schedulerPollMs);
+    }
+  }
+
+  addOutcomeJob(job: string, { isOwn }: { readonly isOwn: boolean }): void {
+    recordOutcomeJob(this.#run.folder, { ref: outcomeRef(job), isOwn });
+  }
+
+  isOutcomeJobCancelled(): boolean {
+    return hasOutcomeEvent(this.#run.folder, "cancelled");
+  }
+
+  async cancelOutcomeJob(job: string): Promise<void> {
+    for (const command of (await this.#driver()).cancel([outcomeRef(job)])) {
+      // If it stays, it fails as soon as it starts.
+      await this.#commands.run(command).catch(() => {});
     }
   }
 

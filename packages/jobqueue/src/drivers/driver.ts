@@ -184,6 +184,8 @@ export interface BatchDriver extends Poll {
    * system has no such directive. PBS and Grid Engine wait for the whole array that contains `ref`.
    */
   after?(ref: JobRef): string;
+  /** Returns the command that makes a pending job wait for these jobs instead. Omitted if the system cannot. */
+  waitFor?(ref: JobRef, jobIds: readonly string[]): Command;
   /** Maximum jobs per submission. The default is in `core/limits.ts`. */
   readonly arraySize?: number;
   /** Poll interval while jobs are pending or starting. The default is in `core/limits.ts`. */

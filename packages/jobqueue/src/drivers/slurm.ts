@@ -55,6 +55,13 @@ export const slurm: BatchDriver = {
 
   after: ({ jobId, index }) => `--dependency=afterany:${jobId}${index === null ? "" : `_${index}`}`,
 
+  waitFor: (ref, jobIds) => ({
+    argv: [
+      ...["scontrol", ...clustersOf([ref]), "update"],
+      ...[`JobId=${ref.jobId}`, `Dependency=afterany:${jobIds.join(":")}`],
+    ],
+  }),
+
   forSite: ({ skip = [] }) => slurmAt({ ...noRules, takesArrays: !isSkipped("--array", skip) }),
   submit: (script, count) => sbatch(script, [`--array=0-${count - 1}`]),
   parseSubmit: (stdout, count) => submittedRefs(stdout, (jobId) => arrayRefs(jobId, count)),

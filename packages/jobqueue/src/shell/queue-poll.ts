@@ -13,14 +13,19 @@ import { shellLimits } from "./limits.js";
 /** A per-process cache of the batch system's version output, by command and PATH. */
 const releases = new Map<string, Promise<string>>();
 
+type AnswerListener = (statuses: readonly JobStatus[]) => unknown;
+
 export class QueuePoll {
   readonly #driver: BatchDriver;
   readonly #commands: CommandRunner;
+  readonly #onAnswer: AnswerListener | undefined;
   #usesFallback = false;
   #whyNever: string | null = null;
   #asksWhyMs = 0;
 
-  constructor(driver: BatchDriver, commands: CommandRunner) {
+  /** @param onAnswer - receives each successful answer before the caller does; it must not throw */
+  constructor(driver: BatchDriver, commands: CommandRunner, onAnswer?: AnswerListener) {
+    this.#onAnswer = onAnswer;
     this.#driver = driver;
     this.#commands = commands;
   }
@@ -28,6 +33,7 @@ export class QueuePoll {
   /** @throws CommandError, BatchOutputError */
   async ask(refs: readonly JobRef[]): Promise<JobStatus[]> {
     const statuses = placed(refs, await this.#askStates(refs));
+    await this.#onAnswer?.(statuses);
     if (this.#driver.prospects === undefined) return statuses;
     const ours = new Set(refs.map(slotName));
     const waits = ({ ref, state }: JobStatus) => state === "pending" && ours.has(slotName(ref));

@@ -91,7 +91,7 @@ export class Reconciler {
 
   constructor(options: ReconcilerOptions) {
     this.#options = options;
-    this.#poll = new QueuePoll(options.driver, options.commands);
+    this.#poll = new QueuePoll(options.driver, options.commands, options.kept?.listed);
     const { processes, requeue: requeues, walltimeMs } = options.job;
     const { tag, others, limits, kept } = options;
     const shape = { processes, pythonProcesses: expectedPython(options.job)?.workers };

@@ -47,7 +47,9 @@ import {
 import { otherAuthorOf } from "../status/run-author.js";
 import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "../status/status.js";
 import { type FoundSubmission, submissionIn } from "../status/submission.js";
+import { removeAllWaiting, waitingFor } from "../status/waiting-submissions.js";
 import type { FolderHandle } from "./folder-handle.js";
+import { startWaiting } from "./start-waiting.js";
 
 /** Describes the process that is ending a run. */
 interface Ender {
@@ -64,7 +66,13 @@ interface Ender {
  */
 export function dueEnd(run: Submission): RunEnd | undefined {
   if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
-  return read(run, "-state")?.ending ?? (read(run, "-cancel") ? { state: "cancelled" } : undefined);
+  const { ending } = read(run, "-state") ?? {};
+  if (ending !== undefined) return ending;
+  if (read(run, "-cancel")) return { state: "cancelled" };
+  const isCancelled = run.outcomeJob !== undefined && jobsOf(run)?.isOutcomeJobCancelled();
+  return isCancelled
+    ? { state: "cancelled", cause: `its job ${run.outcomeJob} was cancelled` }
+    : undefined;
 }
 
 /**
@@ -228,6 +236,10 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
       "is not detached: stop the process that computes it instead",
     );
   }
+  const waiting = waitingFor(run);
+  await removeAllWaiting(run);
+  const jobs = jobsOf(run);
+  for (const { outcomeJob } of waiting) if (outcomeJob) await jobs?.cancelOutcomeJob(outcomeJob);
   if (read(run, "-end") !== undefined) {
     await removePrivateFiles(run);
     return describeRun(dir, which);
@@ -235,7 +247,7 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
   refuseLinks(paths);
   // Record the cancellation first, so that no more jobs are submitted and a job that starts now sees it.
   await write(run, "-cancel", true);
-  const jobs = jobsOf(run);
+  if (run.outcomeJob !== undefined) await jobs?.cancelOutcomeJob(run.outcomeJob);
   await jobs?.list();
   const isRunning = (await statusOf(run)).state === "running";
   // Give a running coordinator time to end the run itself, so that all results reach the container.
@@ -247,7 +259,7 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
 }
 
 /**
- * Waits until a run, detached or not, has ended.
+ * Waits until a run, detached or not, has ended, and so have the indices that `acme sbatch` has added meanwhile.
  *
  * @param dir - the run folder, or the map
  * @throws NoRunError if there is no run
@@ -259,10 +271,15 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
  */
 export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
   const { paths } = await findRun(folderOf(dir), which);
-  const run = submissionIn(paths);
-  if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
-  else await watchUntilEnd(run);
-  return describeRun(dir, which);
+  for (; ; await sleep(detachLimits.lookMs)) {
+    const run = submissionIn(paths);
+    if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
+    else await watchUntilEnd(run);
+    await startWaiting(paths);
+    // A waiting submission is removed only after it has replaced the run's records.
+    const isLast = waitingFor(paths).length === 0 && submissionIn(paths)?.id === run?.id;
+    if (isLast) return describeRun(dir, which);
+  }
 }
 
 export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
@@ -273,7 +290,7 @@ async function watchUntilEnd(run: FoundSubmission): Promise<void> {
   const startMs = performance.now();
   for (let askAtMs = 0; !read(run, "-end"); await sleep(lookMs)) {
     const nowMs = performance.now();
-    if (read(run, "") === undefined) return;
+    if (read(run, "")?.id !== run.id) return;
     if (nowMs < askAtMs) continue;
     askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
     const status = await statusOf(run);

@@ -44,6 +44,8 @@ export const detachLimits = Object.freeze({
   inputCopies: 4,
   /** A coordinator has this long to end a cancelled run, before its job is cancelled. */
   cancelMs: 60_000,
+  /** How long a submission that has waited for the run may take, before it counts as lost. */
+  submitMs: 30 * 60_000,
   /** How many lines of the coordinator's log are quoted to explain why a run died. */
   logLines: 5,
 });

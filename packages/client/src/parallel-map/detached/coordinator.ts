@@ -11,6 +11,7 @@ import { timeLimitWarning } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { dueEnd, endRun } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
+import { startWaiting } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { takeInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-facts.js";
@@ -73,6 +74,8 @@ class RunCoordinator {
     const { job } = this.#place;
     setTypedFolder(undefined);
     this.#watch();
+    // The answer shows whether the run was cancelled through that job while it was queued.
+    if (run.outcomeJob !== undefined) await listRunJobs(run).catch(() => {});
     const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
     if (this.#isLeaving) await new Promise(() => {});
     this.#hasEnded = true;
@@ -81,7 +84,10 @@ class RunCoordinator {
     await this.#record({ ending: end }).catch(() => {});
     await this.#progress.flush();
     const release = () => this.#owner.release();
+    const isSupervised = await isOwned(run.kept.folder, { mayWrite: false }).catch(() => false);
     await endRun(run, end, { job: job?.name, release, handle: this.#handle });
+    // The supervisor is the better one to submit, since compute nodes may not be allowed to.
+    if (!isSupervised) await startWaiting(run);
   }
 
   /** Records the start of this coordinator. If coordinators keep crashing, returns the outcome `died` instead. */

@@ -19,6 +19,8 @@ export interface OwnDetachOptions {
   readonly coordinator?: "job" | "here" | undefined;
   /** Adds a job without a worker that may coordinate, with these directives in place of `jobOptions`. */
   readonly coordinatorOptions?: string | readonly string[] | undefined;
+  /** @internal Set by `acme sbatch`, which reports the submission itself, apart from warnings. */
+  readonly script?: { readonly outcomeJob: string | undefined } | undefined;
 }
 
 const keptNames = Object.entries(mapOptions)
@@ -27,8 +29,10 @@ const keptNames = Object.entries(mapOptions)
 
 const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.json");
 
-export const storeDetachOptions = (paths: RunPaths, options: OwnDetachOptions): Promise<unknown> =>
-  writeJson(pathOf(paths), options);
+export const storeDetachOptions = (
+  paths: RunPaths,
+  { script: _, ...options }: OwnDetachOptions,
+): Promise<unknown> => writeJson(pathOf(paths), options);
 
 /** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
 export async function withEarlierOptions(

@@ -41,6 +41,7 @@ import {
 } from "../status/records.js";
 import { jobsOf } from "../status/status.js";
 import { keptOf } from "../status/submission.js";
+import { waitingFor } from "../status/waiting-submissions.js";
 import { type OwnDetachOptions, storeDetachOptions, withEarlierOptions } from "./detach-options.js";
 import { coordinatorBytes, submitFirstJobs } from "./submit-jobs.js";
 
@@ -79,7 +80,9 @@ export async function detachRun(
     python: await interpreterOf({ ...given, options: withPython }),
   };
   const definition = { ...given, options };
-  const say: Say = (text) => options.progress === false || standardError.write(`acme: ${text}\n`);
+  const isShown = (text: string) =>
+    options.progress !== false && (asked.script === undefined || text.startsWith("WARNING"));
+  const say: Say = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
@@ -200,6 +203,11 @@ async function submit(
   try {
     await writeJson(requestPath(run.kept.folder), request);
     await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
+    if (run.outcomeJob !== undefined) queue?.addOutcomeJob(run.outcomeJob, { isOwn: true });
+    for (const { outcomeJob } of waitingFor(run)) {
+      if (outcomeJob && outcomeJob !== run.outcomeJob)
+        queue?.addOutcomeJob(outcomeJob, { isOwn: false });
+    }
     const jobs = queue ? await submitFirstJobs(request, queue, { groups, ...counts, say }) : [];
     const facts = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
     await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
@@ -220,12 +228,12 @@ async function submit(
 function submissionOf(
   { paths: { folder, records, name } }: RunSession,
   batchSystem: string | undefined,
-  { coordinator }: OwnDetachOptions,
+  { coordinator, script }: OwnDetachOptions,
 ): Submission {
   const id = randomUUID();
   const run = { id, kept: keptOf(id), folder, records, name, batchSystem, host: hostname() };
   const inJob = coordinator !== "here" && jobsOf({ ...run, inJob: false })?.mayCoordinate === true;
-  return { ...run, inJob, inAnyJob: inJob };
+  return { ...run, inJob, inAnyJob: inJob, outcomeJob: script?.outcomeJob, startsWaiting: true };
 }
 
 function requestOf(

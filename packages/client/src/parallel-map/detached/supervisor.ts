@@ -10,7 +10,9 @@ import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { dueEnd, endRun, removePrivateFiles } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
+import { startWaiting } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
+import { isAlive } from "../core/run-jobs.js";
 import {
   coordinatorProgram,
   isMissing,
@@ -22,6 +24,7 @@ import {
   writeJson,
 } from "../status/records.js";
 import { jobsOf } from "../status/status.js";
+import { waitingFor } from "../status/waiting-submissions.js";
 import {
   type SupervisorEvent,
   SupervisorOutbox,
@@ -37,10 +40,17 @@ export async function supervise(run: Request): Promise<void> {
   await OwnerToken.claim(run.kept.folder);
   const handle = new FolderHandle(run);
   process.disconnect?.();
-  if (run.inJob) await backUpJobs(run, jobsOf(run) as RunJobs, handle);
+  const jobs = jobsOf(run);
+  if (run.inJob) await backUpJobs(run, jobs as RunJobs, handle);
   else await restartCoordinators(run, handle);
   // The process that recorded the outcome may have been killed before it could clean up.
   await removePrivateFiles(run);
+  if (waitingFor(run).length === 0) return;
+  // The last job of the run is still ending, and a quota may have no room for another.
+  const hasJobs = async () => (await jobs?.list().catch(() => []))?.some(isAlive);
+  const untilMs = performance.now() + detachLimits.cancelMs;
+  while ((await hasJobs()) && performance.now() < untilMs) await sleep(detachLimits.soonMs);
+  await startWaiting(run);
 }
 
 const isOver = (run: Request): boolean =>

@@ -28,6 +28,10 @@ export interface Submission {
   /** Whether any of the run's jobs may coordinate. Version 0.2.0 used dedicated coordinator jobs instead. */
   readonly inAnyJob?: boolean | undefined;
   readonly host: string;
+  /** The job that ends with the outcome of this submission, as `sbatch --parsable` has printed it. */
+  readonly outcomeJob?: string | undefined;
+  /** Whether its processes start the submissions that wait for it. Those of version 0.4.0 do not. */
+  readonly startsWaiting?: true | undefined;
 }
 
 /** `request.json` in the private folder. */
@@ -156,8 +160,15 @@ export async function reserveRoom(place: Place): Promise<void> {
 
 export const freeReserve = (place: Place): Promise<boolean> => cleanUp(reservePath(place));
 
+/** The file that keeps the outcome of an earlier submission for its outcome job. */
+export const earlierEndPath = ({ records }: Place, outcomeJob: string): string =>
+  join(records, `outcome-${Number.parseInt(outcomeJob, 10)}.json`);
+
 /** Removes the records of a finished detached submission, so that the run can be continued. */
 export async function forgetDetached(owner: Ownership, place: Place): Promise<void> {
+  const [job, end] = [read(place, "")?.outcomeJob, read(place, "-end")];
+  // The job may still be in the queue.
+  if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(place, job), end);
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
     owner.refuseUnlessHeld();
     removeFileSync(pathOf(place, part));

@@ -21,6 +21,7 @@ import {
   type Submission,
 } from "./records.js";
 import type { FoundSubmission } from "./submission.js";
+import { waitingFor } from "./waiting-submissions.js";
 
 /** The status of a detached run, as reported by {@link describeRun}. */
 export interface DetachedStatus {
@@ -44,6 +45,8 @@ export interface DetachedStatus {
   readonly secondsLeft?: number | undefined;
   /** Dashboard link, and the machine on which it works. */
   readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
+  /** The submissions that start when the run has ended, such as further indices of `acme sbatch`. */
+  readonly queued?: readonly string[] | undefined;
   /** Path of the coordinator's log. */
   readonly log: string;
 }
@@ -72,7 +75,8 @@ export async function statusOf(
   try {
     const found = read(run, "-end") ?? (await lookAt(run, counts));
     // Read the outcome again, since the run may have ended normally during the query.
-    return { ...(read(run, "-end") ?? found), log };
+    const queued = waitingFor(run).map(({ text }) => text);
+    return { ...(read(run, "-end") ?? found), ...(queued.length > 0 && { queued }), log };
   } catch (error) {
     return { state: "unknown", cause: (error as Error).message, log };
   }
@@ -124,17 +128,17 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
     nowMs: Date.now(),
   };
   const isFinishing = hasCoordinator && counts.missing === 0;
-  const waitingFor = run.batchSystem === undefined || isFinishing ? undefined : waitOf(facts);
+  const wait = run.batchSystem === undefined || isFinishing ? undefined : waitOf(facts);
   const workers = all.filter((job) => job.cluster !== undefined && job.state !== "ended");
   const isStandby = ({ after }: RunJob) => all.some((job) => job.name === after && isAlive(job));
   return {
     state: isRunning ? "running" : "waiting",
-    waitingFor,
+    waitingFor: wait,
     coordinator: isProcess
       ? processText(run, state)
       : jobText(run, run.inAnyJob ? own : able.find(isAlive), state, progress),
     jobs: workers.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
-    secondsLeft: waitingFor ? undefined : secondsLeftOf(progress, counts, workers),
+    secondsLeft: wait ? undefined : secondsLeftOf(progress, counts, workers),
     dashboard: hasCoordinator
       ? readJson<DetachedStatus["dashboard"]>(dashboardPath(run))
       : undefined,

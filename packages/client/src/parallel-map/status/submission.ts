@@ -45,7 +45,9 @@ export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   // runs.
   const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? told;
   const isHere = isSamePlace(place, records);
-  const run = { id, kept, folder, records, name, batchSystem, inJob, inAnyJob, host };
+  const { outcomeJob, startsWaiting } = request ?? told;
+  const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting };
+  const run = { id, kept, folder, records, name, ...facts };
   if (!isHere && request !== undefined) {
     // If the original still exists, this folder is a copy. Otherwise the run was moved.
     return read(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };

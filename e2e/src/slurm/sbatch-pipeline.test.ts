@@ -1,0 +1,131 @@
+// The job that `acme sbatch --parsable` prints, compared with the job of an array.
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { type SlurmFarm, slurmFarm } from "./farm.js";
+import { farmShell } from "./login-shell.js";
+import { Pipeline } from "./pipeline.js";
+import { patiently } from "./recorded-calls.js";
+
+vi.setConfig({ testTimeout: 600_000, maxConcurrency: 2 });
+
+let starting: Promise<SlurmFarm> | undefined;
+let farm: SlurmFarm;
+
+beforeEach(async (context) => {
+  starting ??= slurmFarm(context);
+  farm = await starting;
+});
+
+async function pipeline(submit: "sbatch" | "acme sbatch", ...marks: string[]) {
+  const one = new Pipeline(farmShell(farm), submit);
+  await one.writeScripts();
+  await one.folder.run(`touch steps ${marks.join(" ")}`);
+  return one;
+}
+
+const commands = ["sbatch", "acme sbatch"] as const;
+const succeeded = ["afterany: 1 2 3", "afterok: 1 2 3"];
+const stateOf = async (job: string) => (await farm.squeue()).find(({ id }) => id === job)?.state;
+
+describe.concurrent.for(commands)("a pipeline with %s", (command) => {
+  it("merges when all indices have succeeded, also in a repeat", async () => {
+    const one = await pipeline(command);
+    await one.submit();
+    expect(await one.merged()).toEqual(succeeded);
+    await one.submit();
+    expect(await one.merged()).toEqual(succeeded);
+  });
+
+  it("merges only after a failed index has been repeated", async () => {
+    const one = await pipeline(command, "fail2");
+    await one.submit();
+    expect(await one.merged()).toEqual(["afterany: 1 3", "afternotok: 1 3"]);
+    await one.folder.run("rm fail2");
+    await one.submit();
+    expect(await one.merged()).toEqual(succeeded);
+  });
+
+  it("stops at scancel, and keeps what is done", async () => {
+    const one = await pipeline(command, "hold2");
+    const job = await one.submit();
+    await one.nodeOf(2);
+    await farm.run("scancel", [job]);
+    expect(await one.merged()).toEqual(["afterany: 1", "afternotok: 1"]);
+    const running = () => one.folder.run("squeue --noheader --format=%Z | grep -xF $PWD || true");
+    await expect.poll(running, patiently).toEqual([]);
+    expect(await one.folder.run("ls began*")).toEqual(["began1", "began2"]);
+    if (command === "sbatch") return;
+    const status = await one.folder.attempt("acme results .acme-sbatch/array.sh");
+    expect(status.stdout).toMatch(/state +cancelled.*done +1 /s);
+  });
+
+  it("gives a further range its own outcome, while the first still runs", async () => {
+    const one = await pipeline(command, "hold2", "fail1");
+    const first = await one.submit("--array=1-2%1");
+    await one.nodeOf(2);
+    const [second = ""] = await one.folder.run(`${command} --parsable --array=3 array.sh`);
+    await one.folder.run("rm hold2 began1");
+    await farm.jobsReach(second, ["COMPLETED"], 300_000);
+    expect((await one.merged()).join()).toMatch(/^afterany.*afternotok[^,]*$/);
+    expect(await one.folder.run("ls began* part*"), first).toEqual([
+      "began2",
+      "began3",
+      "part2",
+      "part3",
+    ]);
+  });
+});
+
+describe.for(commands)("a pipeline with %s", (command) => {
+  it("merges everything after the node of the running index is lost", async () => {
+    const one = await pipeline(command, "hold2");
+    await one.submit();
+    const node = await one.nodeOf(2);
+    await farm.crash(node);
+    await one.folder.run("rm hold2");
+    try {
+      expect(await one.merged()).toEqual(succeeded);
+    } finally {
+      await farm.start(node);
+    }
+  });
+});
+
+describe.concurrent("the job of acme sbatch --parsable", () => {
+  it("is cancelled by acme cancel", async () => {
+    const one = await pipeline("acme sbatch", "hold1");
+    const job = await one.submit();
+    await one.folder.run("acme cancel .acme-sbatch/array.sh");
+    expect(await stateOf(job)).toBe("CANCELLED");
+  });
+
+  it("cancels a run that is still in the queue before any index starts", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.folder.run("scancel $(acme sbatch --parsable --begin=now+15 array.sh)");
+    const { stdout } = await one.folder.attempt("acme results .acme-sbatch/array.sh --wait; ls");
+    expect(stdout).toMatch(/state +cancelled/);
+    expect(await one.folder.run("ls | grep began || true")).toEqual([]);
+  });
+
+  it("waits again if it starts too early", async () => {
+    const one = await pipeline("acme sbatch", "hold1");
+    const job = await one.submit();
+    await one.nodeOf(1);
+    await farm.run("scontrol", ["update", `JobId=${job}`, "Dependency="]);
+    const shown = () => farm.run("scontrol", ["show", "job", job]);
+    await expect.poll(shown, patiently).toMatch(/Dependency=afterany.*Restarts=1/s);
+    await one.folder.run("rm hold1");
+    expect(await one.merged()).toEqual(succeeded);
+  });
+
+  it("fails when all processes and jobs of the run are gone", async () => {
+    const one = await pipeline("acme sbatch", "hold2");
+    const job = await one.submit();
+    await one.nodeOf(2);
+    await one.folder.run(`
+      id=$(grep -o '"id": *"[^"]*' .acme-sbatch/array.sh/.acme/detached.json | cut -d'"' -f4 | cut -c-13)
+      kill -9 $(grep -o '"pid": *[0-9]*' $ACME_HOME/detached/run-$id/owner-*.json | grep -o '[0-9]*$')
+      scancel $(squeue --noheader --format='%F %Z' | grep -F " $PWD" | cut -d' ' -f1 | grep -vxFf steps -e ${job})`);
+    expect(await one.merged()).toEqual(["afterany: 1", "afternotok: 1"]);
+    expect(await stateOf(job)).toBe("FAILED");
+  });
+});

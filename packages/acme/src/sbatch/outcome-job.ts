@@ -1,0 +1,168 @@
+// The job that `--parsable` prints. It stands for one submission: it waits for the run's jobs, and then ends
+// with the submission's outcome, so that `afterok` and `afternotok` mean what they mean for an array.
+//
+// - It is submitted first, so that a quota has room for it. A begin time holds it back until the run is
+//   recorded; unlike `--hold`, that ends even if this process is killed.
+// - The run's processes keep its dependency current. If it still starts too early, it requeues itself.
+// - It exits with 0 only if the run has recorded that the submission succeeded.
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { ParallelMap, submissionOutcome } from "@acme/client";
+import { loadConfig } from "@acme/config";
+import { shellQuote } from "@acme/runtime/text";
+import { OutcomeJobError } from "../errors.js";
+import { sbatchLimits } from "../limits.js";
+import type { Directives } from "./directives.js";
+import { endMailOptions } from "./mail.js";
+import { say } from "./sbatch-messages.js";
+import type { Submission } from "./submission.js";
+
+/** The first word after `acme sbatch` when it runs as that job. */
+export const outcomeJobWord = "--outcome-of";
+
+async function slurm(program: string, args: readonly string[], input = ""): Promise<string> {
+  // These would override our options, or ask for the script's GPUs.
+  const env = Object.entries(process.env).filter(([name]) => !/^S(?:BATCH|CANCEL)_/.test(name));
+  const running = promisify(execFile)(program, args, {
+    env: Object.fromEntries(env),
+    timeout: sbatchLimits.commandMs,
+  });
+  running.child.stdin?.on("error", () => {}).end(input);
+  return (await running).stdout;
+}
+
+const complaintOf = (error: unknown): string =>
+  (error as { stderr?: string }).stderr?.trim() || (error as Error).message;
+
+/** @param job - as `sbatch --parsable` prints it */
+function placeOf(job: string) {
+  const [id = "", cluster] = job.split(";");
+  return { id, clusters: cluster === undefined ? [] : [`--clusters=${cluster}`] };
+}
+
+/** Returns the options to try in turn. A GPU partition may refuse so small a job, and a site its memory. */
+function optionSets(directives: Directives): string[][] {
+  const config = loadConfig();
+  const configured: Readonly<Record<string, unknown>> = {
+    account: config.get("jobqueue.slurm.account", undefined),
+    partition: config.get("jobqueue.slurm.queue", undefined),
+  };
+  const given = (...names: string[]) =>
+    names.flatMap((name) => {
+      const value = directives.get(name) ?? configured[name];
+      return value ? `--${name}=${value}` : [];
+    });
+  const anywhere = [...given("account", "clusters", "wckey"), ...endMailOptions(directives)];
+  const there = [...anywhere, ...given("partition", "qos", "constraint")];
+  const memory = `--mem=${sbatchLimits.outcomeJobMib}M`;
+  // A reservation comes last, because it may have ended when the job is due.
+  const sets = [
+    [...there, memory],
+    [...anywhere, memory],
+    [...there, ...given("reservation")],
+    anywhere,
+  ];
+  return [...new Map(sets.map((set) => [set.join(), set])).values()];
+}
+
+/**
+ * @param folder - the run folder, as an absolute path
+ * @param isComplete - true if no index is left to compute
+ * @returns the job as `sbatch --parsable` prints it
+ * @throws OutcomeJobError
+ */
+export async function submitOutcomeJob(
+  { directives, jobName }: Submission,
+  folder: string,
+  isComplete: boolean,
+): Promise<string> {
+  // Without worker jobs, this job has to wait for the step before it, which may change the inputs.
+  const dependency = isComplete ? directives.get("dependency") : undefined;
+  const node = loadConfig().get("jobqueue.slurm.node-path", undefined) ?? process.execPath;
+  const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobWord, folder];
+  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${dependency ? " --check" : ""}\n`;
+  const fixed = [
+    ...["--parsable", `--job-name=${jobName}`, "--ntasks=1", "--export=ALL", "--requeue"],
+    ...[
+      `--time=${sbatchLimits.outcomeJobMinutes}`,
+      `--begin=now+${sbatchLimits.outcomeJobHoldMinutes}minutes`,
+    ],
+    ...[
+      `--output=${join(folder, ".acme/coordinator.log").replaceAll("%", "%%")}`,
+      "--open-mode=append",
+    ],
+    ...(dependency ? [`--dependency=${dependency}`] : []),
+  ];
+  let refusal: unknown;
+  for (const options of optionSets(directives)) {
+    try {
+      const printed = await slurm("sbatch", [...fixed, ...options], script);
+      const job = printed.match(/^\d+(?:;\S+)?$/gm)?.at(-1);
+      if (job !== undefined) return job;
+      throw new Error(`sbatch printed no job id: ${printed}`);
+    } catch (error) {
+      refusal ??= error;
+    }
+  }
+  throw new OutcomeJobError(complaintOf(refusal), refusal);
+}
+
+/** Lets the job start as soon as its dependency is met. */
+export async function releaseOutcomeJob(job: string): Promise<void> {
+  const { id, clusters } = placeOf(job);
+  await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch((error) =>
+    say(
+      `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
+        `even if the run does: ${complaintOf(error)}`,
+    ),
+  );
+}
+
+export async function cancelOutcomeJob(job: string): Promise<void> {
+  const { id, clusters } = placeOf(job);
+  await slurm("scancel", [...clusters, id]).catch((error) =>
+    say(`WARNING: job ${id} is still in the queue, and will fail: ${complaintOf(error)}`),
+  );
+}
+
+/** Runs inside the job. @returns its exit code */
+export async function runOutcomeJob([folder = "", check]: readonly string[]): Promise<number> {
+  const id = process.env.SLURM_JOB_ID ?? "";
+  const untilMs = performance.now() + sbatchLimits.outcomeWaitMs;
+  let outcome = await submissionOutcome(folder, id);
+  // Without a job, the run is just ending, or is between two of its jobs.
+  while (outcome.state === "open" && outcome.jobs.length === 0 && performance.now() < untilMs) {
+    await sleep(sbatchLimits.outcomePollMs);
+    outcome = await submissionOutcome(folder, id);
+  }
+  if (outcome.state === "open") return requeue(id, outcome.jobs);
+  const cause =
+    outcome.state === "done"
+      ? check && (await whyOutdated(folder))
+      : (outcome.cause ?? outcome.state);
+  say(cause ? `job ${id} fails: ${cause}` : `job ${id} succeeds`);
+  return cause ? 1 : 0;
+}
+
+async function whyOutdated(folder: string): Promise<string | undefined> {
+  const [first] = (await (await ParallelMap.open(folder)).plan()).outdated;
+  return first && `${first.reason} after the submission; submit it again with --update`;
+}
+
+/** @returns the exit code, which counts only if SLURM has refused */
+async function requeue(id: string, jobs: readonly string[]): Promise<number> {
+  // SLURM ends this process at once, but only a requeued job can be given a dependency.
+  process.removeAllListeners("SIGTERM").on("SIGTERM", () => {});
+  const ids = [...new Set(jobs.map((name) => name.split("_")[0]))];
+  const update =
+    ids.length === 0
+      ? ""
+      : `; scontrol update JobId=$1 Dependency=afterany:${ids.join(":")} || true`;
+  say(`job ${id} has started before the run has ended, and is requeued`);
+  await slurm("sh", ["-c", `trap '' TERM; scontrol requeue $1 || exit${update}`, "sh", id]).catch(
+    (error) => say(`job ${id} fails, because it cannot be requeued: ${complaintOf(error)}`),
+  );
+  return 1;
+}

@@ -1,0 +1,143 @@
+// Formats what `acme sbatch` prints. Besides warnings, a submission has at most three lines.
+import { existsSync } from "node:fs";
+import { relative } from "node:path";
+import {
+  type BatchScript,
+  type DetachOptions,
+  type UpdatePlan,
+  whyScriptIsUnobserved,
+} from "@acme/client";
+import { commandText } from "@acme/runtime";
+import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
+import { sbatchLimits } from "../limits.js";
+import { ownOptions } from "./sbatch-options.js";
+import { hidingCommand } from "./script-habits.js";
+import type { Submission } from "./submission.js";
+
+export const say = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
+
+export const indicesText = (count: number): string =>
+  count === 1 ? "1 index" : `${count} indices`;
+
+/** Returns a command that acts on the run, which `run` names. */
+export const runCommandText = (command: string, run: string): string =>
+  `${commandText("acme")} ${command} ${shellQuote(run)}`;
+
+export const followText = (run: string): string =>
+  `see its progress with ${runCommandText("results", run)}; stop it with ${runCommandText("cancel", run)}`;
+
+export function thenWarning(command: string | undefined): string[] {
+  if (command === undefined || /ACME_(?:RUN_STATE|FAILED|DONE)/.test(command)) return [];
+  return [
+    "--then runs whatever the outcome, also if indices have failed: test $ACME_RUN_STATE in it, or submit " +
+      "with --parsable and give the next job --dependency=afterok",
+  ];
+}
+
+/** What a submission computes. */
+export interface Submitted {
+  readonly name: string;
+  /** How many indices the run has, and how many of them the command does not name. */
+  readonly indices: number;
+  readonly earlier: number;
+  /** Undefined for a new run. */
+  readonly plan: UpdatePlan | undefined;
+  /** Why each index gets a job of its own, if it does. */
+  readonly whyJobPerCall: string | undefined;
+  readonly outcomeJob: string | undefined;
+}
+
+const unobservedIn = (plan: UpdatePlan | undefined): string[] =>
+  (plan?.kept ? plan.notWatched : []).flatMap((text) =>
+    text.includes("not observed") ? `not checked: ${text}` : [],
+  );
+
+export function submittedText(submitted: Submitted): string {
+  const { name, indices, earlier, plan, whyJobPerCall, outcomeJob } = submitted;
+  const { kept = 0, outdated = [] } = plan ?? {};
+  const reasons = outdated.slice(0, 3).map(({ reason }) => reason);
+  const head = `submitted ${indicesText(indices - kept)} of ${name}`;
+  return [
+    outcomeJob === undefined ? head : `${head}, for which job ${outcomeJob} stands`,
+    ...(reasons.length === 0 ? [] : [`outdated: ${reasons.join(", ")}`]),
+    ...(kept === 0 ? [] : [`${counted(kept, "result")} kept from before`]),
+    ...(earlier === 0
+      ? []
+      : [`earlier ranges have ${indicesText(earlier)} more, which run too if they have no result`]),
+    ...(whyJobPerCall === undefined
+      ? []
+      : [`each gets a job of its own, because ${whyJobPerCall}`]),
+    ...unobservedIn(plan),
+  ].join("; ");
+}
+
+export const nothingToDoText = ({ name, plan }: Submitted): string =>
+  [
+    `all indices of ${name} have succeeded before (outputs are checked only with --makes)`,
+    "to run them again, give --redo or a new --output-dir",
+    ...unobservedIn(plan),
+  ].join("; ");
+
+export function firstWarnings(
+  { text, code, directives, args, files }: Submission,
+  options: DetachOptions,
+): string[] {
+  const misplaced = args.filter((arg) => ownOptions().options.some(({ long }) => long === arg));
+  const warnings = misplaced.map(
+    (arg) => `${arg} goes to the script: acme's options belong before its name`,
+  );
+  const unobserved = files.unresolved.length > 0 && whyScriptIsUnobserved(code, options);
+  if (unobserved) {
+    warnings.push(
+      `${unobserved}, so paths that the script computes may not be watched ` +
+        `(${files.unresolved.slice(0, 3).join(", ")}): if they are inputs that may change, declare them with --needs`,
+    );
+  }
+  const last = hidingCommand(text);
+  if (last !== undefined) {
+    warnings.push(
+      `the script ends with ${last}, so a call counts as done even if a program before it has failed: ` +
+        "add set -e -o pipefail after the #SBATCH lines",
+    );
+  }
+  if (directives.has("comment"))
+    warnings.push("--comment is not passed on: acme recognizes its jobs by their comment");
+  if (/^#(?:PBS|BSUB)\s/m.test(text) && !directives.has("ignore-pbs")) {
+    warnings.push("#PBS and #BSUB lines are not read: write them as #SBATCH lines");
+  }
+  return warnings;
+}
+
+export function translation(
+  { output, error, files }: BatchScript,
+  indices: readonly number[],
+  options: DetachOptions,
+): string[] {
+  const spell = spellingFor("shell");
+  const flags = Object.entries(options).flatMap(([name, value]) => {
+    if (spell(name) === name) return [];
+    return [value]
+      .flat()
+      .map((one) =>
+        typeof one === "boolean" ? spell(name) : `${spell(name)}=${shellQuote(`${one}`)}`,
+      );
+  });
+  const globs = files.globs.map(({ folder, pattern }) => `${folder}/${pattern}`);
+  const filled = (path: (typeof files.indexed)[number], index: number | string) =>
+    path.map((part) => (typeof part === "string" ? part : index)).join("");
+  // Every word with the index is watched, but most are not paths, like `{index}p` for sed.
+  const tried = indices.slice(0, sbatchLimits.indicesTriedForPath);
+  const indexed = files.indexed
+    .filter((path) => tried.some((index) => existsSync(filled(path, index))))
+    .map((path) => filled(path, "{index}"));
+  const { scripts, named, mentioned = [] } = files;
+  const paths = [...scripts, ...named, ...mentioned, ...globs, ...indexed].map(
+    (path) => relative("", path) || ".",
+  );
+  return [
+    `${counted(indices.length, "call")}, with indices from ${indices[0]} to ${indices.at(-1)}`,
+    `logs: ${output}${error ? ` and ${error}` : ""}`,
+    `paths in the script: ${paths.join(", ") || "none"}`,
+    `map options: ${flags.join(" ")}`,
+  ];
+}

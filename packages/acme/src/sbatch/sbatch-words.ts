@@ -1,0 +1,70 @@
+// Reads the command line of `acme sbatch`.
+import type { DetachOptions } from "@acme/client";
+import { commandText } from "@acme/runtime";
+import { MapUsageError } from "../errors.js";
+import { type Directives, isKnownDirective, takeOption } from "./directives.js";
+import { refuseDirectives } from "./resources.js";
+import { ownOptions } from "./sbatch-options.js";
+import { readSubmission } from "./submission.js";
+
+/** The flags that the command reads itself. The others reach the map through the option table. */
+export interface SbatchFlags
+  extends Pick<DetachOptions, "outputDir" | "local" | "maxWalltime" | "needs" | "makes"> {
+  readonly wait?: boolean;
+  readonly dryRun?: boolean;
+  readonly jobPerCall?: boolean;
+  readonly update?: boolean;
+  readonly acceptNewCode?: boolean;
+  readonly redo?: readonly number[];
+  readonly then?: string;
+}
+
+/**
+ * Separates our options from sbatch's, up to the name of the script.
+ *
+ * @param bytes - the script as it was when the command was typed, if that was earlier
+ */
+export function readWords(given: readonly string[], bytes?: Buffer) {
+  const own = ownOptions().name("acme sbatch");
+  const words = [...given];
+  const ownWords: string[] = [];
+  const typed: Directives = new Map();
+  while (words[0]?.startsWith("-") && words[0] !== "--") {
+    const [flag, value] = words[0].split("=");
+    if (flag === "-h" || flag === "--help") own.help();
+    const option = own.options.find(({ long }) => long === flag);
+    if (option) ownWords.push(...words.splice(0, option.required && value === undefined ? 2 : 1));
+    else takeOption(words, typed);
+  }
+  const flags = own.parse(ownWords, { from: "user" }).opts<SbatchFlags>();
+  refuseDirectives(typed);
+  // A misspelt `--dry-run` or `--local` must not submit anything.
+  const [unknown] =
+    [...typed].find(
+      ([name, value]) => !isKnownDirective(name) && (value === "" || flags.local || flags.dryRun),
+    ) ?? [];
+  if (unknown !== undefined) {
+    throw new MapUsageError(
+      `--${unknown} is not an option of sbatch or acme sbatch: see --help, ` +
+        "or put your site's own options into #SBATCH lines",
+    );
+  }
+  const [path, ...args] = words[0] === "--" ? words.slice(1) : words;
+  if (path === undefined)
+    throw new MapUsageError(`name the script, as in ${commandText("acme")} sbatch job.sh`);
+  const submission = readSubmission(path, args, typed, bytes);
+  if (submission.directives.has("parsable")) refuseWithoutJobId(flags, submission.directives);
+  return { flags, submission };
+}
+
+function refuseWithoutJobId({ local }: SbatchFlags, directives: Directives): void {
+  if (local)
+    throw new MapUsageError(
+      "--parsable cannot be used with --local, which submits no job: use --wait",
+    );
+  if (/,|^all$/.test(directives.get("clusters") ?? "")) {
+    throw new MapUsageError(
+      "--parsable needs a single cluster, on which its job can wait for the others",
+    );
+  }
+}

@@ -1,0 +1,40 @@
+// Starts the submissions that have waited for a detached run to end. Any process that sees the end may try.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { appendFile } from "node:fs/promises";
+import { give } from "@acme/calls";
+import { isMissing, logOf, read, type Submission } from "../status/records.js";
+import {
+  removeAllWaiting,
+  removeWaiting,
+  takeWaiting,
+  type WaitingSubmission,
+} from "../status/waiting-submissions.js";
+
+/** Runs their commands, oldest first, until one has submitted the run again. */
+export async function startWaiting(run: Pick<Submission, "records">): Promise<void> {
+  if (isMissing(run.records)) await removeAllWaiting(run);
+  while (read(run, "") === undefined || read(run, "-end") !== undefined) {
+    const next = await takeWaiting(run);
+    if (next === undefined) return;
+    const output = await outputOf(next).catch((error: Error) => `${error.message}\n`);
+    await appendFile(logOf(run), `acme: submitting ${next.text}\n${output}`).catch(() => {});
+    await removeWaiting(run, next);
+  }
+}
+
+async function outputOf({ command, input, cwd, env }: WaitingSubmission): Promise<string> {
+  const [program = "", ...args] = command;
+  // Its own session, so that Ctrl-C of a process that waits for the run does not interrupt it.
+  const child = spawn(program, args, {
+    cwd,
+    env,
+    detached: true,
+    stdio: ["pipe", "ignore", "pipe"],
+  });
+  give(child.stdin, input);
+  const chunks: Buffer[] = [];
+  child.stderr.on("data", (chunk) => chunks.push(chunk));
+  await once(child, "close");
+  return Buffer.concat(chunks).toString();
+}

@@ -1,0 +1,74 @@
+// Stores the submissions that wait for a detached run to end, such as further indices of an array. Each is
+// a command in a file of its own. The files are private, since they hold an environment, and they outlast the
+// run's private folder.
+import { hash, randomUUID } from "node:crypto";
+import { realpathSync } from "node:fs";
+import { mkdir, rename } from "node:fs/promises";
+import { join } from "node:path";
+import { cleanUp, cleanUpIfEmpty, namesInSync, statNow, unlessGone } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import { detachLimits } from "../core/detach-limits.js";
+import { readJson, type Submission, writeJson } from "./records.js";
+import { privateFolders } from "./submission.js";
+
+/** @internal A command that submits more calls to a run. */
+export interface WaitingSubmission {
+  /** What it adds, for people. */
+  readonly text: string;
+  readonly command: readonly string[];
+  /** Its standard input. */
+  readonly input: string;
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  readonly outcomeJob: string | undefined;
+}
+
+export interface StoredWaiting extends WaitingSubmission {
+  readonly path: string;
+}
+
+type Place = Pick<Submission, "records">;
+
+/** The suffix of a file whose command is running. */
+const startedSuffix = ".started";
+
+function folderOf({ records }: Place): string {
+  const path = orElse(() => realpathSync(records), records);
+  return join(privateFolders(), "..", "waiting", hash("sha256", path).slice(0, 16));
+}
+
+export async function addWaiting(run: Place, submission: WaitingSubmission): Promise<void> {
+  await mkdir(folderOf(run), { recursive: true, mode: 0o700 });
+  await writeJson(join(folderOf(run), `${Date.now()}-${randomUUID()}.json`), submission);
+}
+
+/** Lists the oldest first. One that is being started counts, unless the process that took it seems to be dead. */
+export function waitingFor(run: Place): StoredWaiting[] {
+  const folder = folderOf(run);
+  const isAbandoned = (path: string) =>
+    path.endsWith(startedSuffix) &&
+    Date.now() - (statNow(path)?.ctimeMs ?? 0) > detachLimits.submitMs;
+  return namesInSync(folder)
+    .filter((name) => /^\d.*\.json(?:\.started)?$/.test(name))
+    .sort()
+    .flatMap((name) => {
+      const path = join(folder, name);
+      const submission = isAbandoned(path) ? undefined : readJson<WaitingSubmission>(path);
+      return submission === undefined ? [] : { ...submission, path };
+    });
+}
+
+/** Takes the oldest submission. Returns undefined if there is none, or if another process has taken it. */
+export async function takeWaiting(run: Place): Promise<StoredWaiting | undefined> {
+  const [first] = waitingFor(run);
+  if (first === undefined || first.path.endsWith(startedSuffix)) return undefined;
+  const path = first.path + startedSuffix;
+  return rename(first.path, path).then(() => ({ ...first, path }), unlessGone);
+}
+
+export async function removeWaiting(run: Place, { path }: StoredWaiting): Promise<void> {
+  await cleanUp(path);
+  await cleanUpIfEmpty(folderOf(run));
+}
+
+export const removeAllWaiting = (run: Place): Promise<boolean> => cleanUp(folderOf(run));

@@ -1,0 +1,87 @@
+// Looks after the outcome jobs of a detached run. Such a job ends with the outcome of a submission, so that
+// other jobs can depend on it. It is not one of the run's jobs: it neither works nor keeps the run alive.
+//
+// - An outcome job waits for every job of the run that is in the queue. If an update of that is lost, it
+//   starts too early, and repairs its dependency itself.
+// - If the user cancels the run's own outcome job, that is recorded, and the run is cancelled.
+// - Both use the answers to polls that are made anyway. A failed poll shows nothing.
+import type { KeptCluster } from "@acme/client";
+import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
+import type { CommandRunner } from "../shell/commands.js";
+import {
+  hasOutcomeEvent,
+  type OutcomeJob,
+  recordedJobs,
+  recordedOutcomeJobs,
+  recordOutcomeEvent,
+  recordOutcomeJob,
+} from "./job-records.js";
+
+/** @param job - as `sbatch --parsable` prints it */
+export function outcomeRef(job: string): JobRef {
+  const [jobId = "", cluster] = job.split(";");
+  return { jobId, index: null, ...(cluster !== undefined && { cluster }) };
+}
+
+export class OutcomeJobs {
+  readonly #run: KeptCluster;
+  readonly #driver: BatchDriver;
+  readonly #commands: CommandRunner;
+  /** The ids of the run's jobs that may still be in the queue. */
+  #live = new Set<string>();
+
+  constructor(run: KeptCluster, driver: BatchDriver, commands: CommandRunner) {
+    this.#run = run;
+    this.#driver = driver;
+    this.#commands = commands;
+  }
+
+  submitted(refs: readonly JobRef[]): Promise<void> {
+    for (const { jobId } of refs) this.#live.add(jobId);
+    return this.#forEach((job) => this.#update(job));
+  }
+
+  listed(statuses: readonly JobStatus[]): Promise<void> {
+    return this.#forEach(async (job) => {
+      const ours = new Set(recordedJobs(this.#run.folder).map(({ ref }) => ref.jobId));
+      const ofRun = statuses.filter(
+        ({ ref, comment }) => ours.has(ref.jobId) || comment.includes(this.#run.name),
+      );
+      this.#live = new Set(ofRun.flatMap(({ ref, state }) => (state === "ended" ? [] : ref.jobId)));
+      const status = statuses.find(({ ref }) => ref.jobId === job.ref.jobId);
+      // An answer without any of our jobs may be about another cluster.
+      if (job.isOwn && (status !== undefined || ofRun.length > 0)) this.#note(status);
+      if (status?.state === "pending" || status?.state === "held") await this.#update(job);
+    });
+  }
+
+  /** Never rejects: the run goes on if its files or the batch system are unavailable for a while. */
+  async #forEach(act: (job: OutcomeJob) => Promise<void>): Promise<void> {
+    try {
+      for (const job of recordedOutcomeJobs(this.#run.folder)) await act(job);
+    } catch {
+      // The next poll tries again.
+    }
+  }
+
+  /** @param status - undefined if the queue does not list the job any more */
+  #note(status: JobStatus | undefined): void {
+    const { folder } = this.#run;
+    const hasStarted = hasOutcomeEvent(folder, "started");
+    // A job that has started may have failed, and the queue forgets ended jobs after some minutes.
+    if (status === undefined ? !hasStarted : status.outcome === "cancelled") {
+      recordOutcomeEvent(folder, "cancelled");
+    } else if (!hasStarted && (status?.state === "running" || status?.state === "ended")) {
+      recordOutcomeEvent(folder, "started");
+    }
+  }
+
+  async #update(job: OutcomeJob): Promise<void> {
+    const after = [...this.#live];
+    const command = this.#driver.waitFor?.(job.ref, after);
+    if (command === undefined || after.every((id) => job.after?.includes(id))) return;
+    // Record it first, so that a site which refuses the update is not asked again at every poll.
+    recordOutcomeJob(this.#run.folder, { ...job, after });
+    await this.#commands.run(command).catch(() => {});
+  }
+}
