@@ -30,7 +30,7 @@ export function endMail(directives: Directives, jobName: string): string | undef
     ? mailJob(directives, jobName, "--mail-type=END", "--wrap=true")
     : ":";
   const failed = mailJob(directives, jobName, "--mail-type=FAIL", "--wrap=false");
-  return `if [ "$ACME_RUN_STATE" = done ] && [ "$ACME_FAILED" = 0 ]; then ${done}; else ${failed}; fi`;
+  return `if [ "$ACME_RUN_STATE" = done ]; then ${done}; else ${failed}; fi`;
 }
 
 /** Returns the options with which the job of `--parsable` sends the mail at the end, in place of an empty job. */

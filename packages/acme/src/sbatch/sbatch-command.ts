@@ -13,12 +13,19 @@ import {
   storedShellRun,
   submitAfterRun,
   takesWaiting,
-  type UpdatePlan,
+  waitForRun,
 } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
 import { optionsFromFlags } from "../option-flags.js";
-import { exitCodeAtEnd } from "../results-report.js";
+import {
+  blockingChanges,
+  type IndexState,
+  indexStates,
+  indicesOf,
+  ownIndices,
+  refuseRedoOutside,
+} from "./index-plan.js";
 import { beginMail, endMail } from "./mail.js";
 import {
   cancelOutcomeJob,
@@ -33,11 +40,11 @@ import {
   followText,
   indicesText,
   nothingToDoText,
-  runCommandText,
   say,
   submittedText,
   thenWarning,
   translation,
+  unfinishedText,
 } from "./sbatch-messages.js";
 import { readWords, type SbatchFlags } from "./sbatch-words.js";
 import { whyJobPerCall } from "./script-habits.js";
@@ -55,6 +62,13 @@ interface Typed {
 }
 
 type StoredRun = Awaited<ReturnType<typeof storedShellRun>>;
+
+/** What `--wait` needs to know about a submission. */
+interface Underway {
+  readonly hasCalls: boolean;
+  /** Returns the submitted indices that have no result, once the run has ended. */
+  unfinished(): Promise<readonly IndexState[]>;
+}
 
 /**
  * @returns the exit code
@@ -91,7 +105,7 @@ class SbatchCommand {
 
   async run(): Promise<number> {
     const [flags, submission] = [this.#flags, this.#submission];
-    const stored = await storedShellRun(resolve(this.#folder), undefined);
+    const stored = await this.#storedRun();
     const script = describeScript(submission, {
       // Above the job ids of a cluster, so that no log of a real job is overwritten.
       arrayId: stored?.script?.arrayId ?? randomInt(1e8, 1e9),
@@ -105,58 +119,106 @@ class SbatchCommand {
     for (const text of [...warnings, ...thenWarning(flags.then)]) say(`WARNING: ${text}`);
     const isBehindRun =
       stored !== undefined && !flags.dryRun && (await takesWaiting(resolve(this.#folder)));
-    const hasCalls = isBehindRun
-      ? await this.#submitAfterRun(script, stored)
+    const awaited = isBehindRun
+      ? await this.#submitAfterRun(script, options, stored)
       : await this.#submit(script, options, stored);
     const waits = (flags.wait || submission.directives.has("wait")) && !this.#typed.waited;
-    if (!waits || flags.dryRun) return 0;
-    const exitCode = await exitCodeAtEnd(resolve(this.#folder), {});
-    if (exitCode !== 0)
-      say(`not all indices have succeeded; see ${runCommandText("results", this.#folder)}`);
-    else if (hasCalls) this.#say("all indices are done");
-    return exitCode;
+    return waits && awaited !== undefined ? this.#wait(awaited) : 0;
   }
 
-  /** @returns whether any index is to be computed */
-  async #submit(script: BatchScript, options: DetachOptions, stored: StoredRun): Promise<boolean> {
-    const { needs, makes, acceptNewCode, redo, update, dryRun, local, then } = this.#flags;
-    const { directives, args, array, jobName } = this.#submission;
-    const fn = batchCommand(script, [this.#name, ...args], {
-      cwd: directives.get("chdir"),
-      needs,
-      makes,
-    });
+  /** @returns the exit code, which depends on this command's indices, and not on later submissions */
+  async #wait({ hasCalls, unfinished }: Underway): Promise<number> {
+    const { detached } = await waitForRun(resolve(this.#folder));
+    const left = await unfinished();
+    if (left.length === 0 && detached?.state !== "died") {
+      if (hasCalls) this.#say(`the submitted indices of ${this.#name} are done`);
+      return 0;
+    }
+    say(unfinishedText(left, this.#folder));
+    return detached?.state === "cancelled" ? 130 : 1;
+  }
+
+  /** Returns the map of the run's earlier indices and this command's. */
+  async #mapOf(script: BatchScript, stored: StoredRun) {
+    const { needs, makes } = this.#flags;
+    const { directives, args } = this.#submission;
+    const cwd = directives.get("chdir");
+    const fn = batchCommand(script, [this.#name, ...args], { cwd, needs, makes });
     const indices = indicesOf(this.#submission, (await stored?.calls()) ?? []);
-    const pmap = new ParallelMap(fn, { index: each(indices) });
+    return { indices, pmap: new ParallelMap(fn, { index: each(indices) }) };
+  }
+
+  /** Compares the command with the run, without changing anything. */
+  async #plan(
+    script: BatchScript,
+    options: DetachOptions,
+    {
+      stored,
+      isOnly,
+      redo,
+    }: { stored: StoredRun; isOnly: boolean; redo?: readonly number[] | undefined },
+  ) {
+    const { acceptNewCode, update } = this.#flags;
+    const { indices, pmap } = await this.#mapOf(script, stored);
+    const resume = { acceptNewCode, isRepeat: !update, redo };
+    const plan = stored && (await pmap.plan({ ...options, resume }));
+    const states = indexStates(indices, plan, { own: ownIndices(this.#submission), isOnly });
+    if (isOnly) refuseRedoOutside(states, redo ?? []);
+    return { pmap, resume, plan, states };
+  }
+
+  #storedRun(): Promise<StoredRun> {
+    return storedShellRun(resolve(this.#folder), undefined);
+  }
+
+  /** @returns undefined after a dry run */
+  async #submit(
+    script: BatchScript,
+    options: DetachOptions,
+    stored: StoredRun,
+  ): Promise<Underway | undefined> {
+    const { acceptNewCode, redo, update, dryRun, local, then } = this.#flags;
+    const { directives, jobName } = this.#submission;
+    // The indices that have failed while this command waited belong to another command.
+    const isOnly = this.#flags.only === true || this.#typed.waited !== undefined;
+    const { pmap, resume, plan, states } = await this.#plan(script, options, {
+      stored,
+      isOnly,
+      redo,
+    });
     const whyJobPerCall = local ? undefined : this.#whyJobPerCall;
     if (dryRun) {
       if (whyJobPerCall) say(`each index gets a job of its own, because ${whyJobPerCall}`);
-      for (const line of translation(script, indices, options)) say(line);
+      for (const line of translation(script, states, options)) say(line);
       await pmap.compute({ ...options, resume: { plan: true, acceptNewCode, redo } });
-      return false;
+      return undefined;
     }
-    const isRepeat = !update;
-    const plan =
-      stored && (await pmap.plan({ ...options, resume: { acceptNewCode, isRepeat, redo } }));
-    if (plan && isRepeat) refuseOutdated(plan, this.#folder, new Set(redo));
-    const isComplete = plan?.kept === indices.length;
+    if (stored && plan && !update) {
+      const blocking = blockingChanges(plan, states, {
+        redo: redo ?? [],
+        done: await stored.doneCalls(),
+      });
+      if (blocking.length > 0)
+        throw new ScriptChangedError(
+          this.#folder,
+          blocking.map(({ reason }) => reason),
+        );
+    }
+    const isComplete = states.every(({ action }) => action !== "computed");
     const sendsMail = !local && !isComplete && !directives.has("parsable");
     const thenCommand =
       [sendsMail && endMail(directives, jobName), then].filter(Boolean).join("\n") || undefined;
     // Any change that would outdate a result has been refused, so without `--update` this only adds indices.
-    const resume = { update: stored !== undefined, acceptNewCode, redo, isRepeat };
-    const [run, outcomeJob] = await this.#withOutcomeJob(isComplete, (outcomeJob) =>
-      pmap.detach({ ...options, resume, thenCommand, script: { outcomeJob } }),
-    );
-    const earlier = indices.length - (array?.indices.length ?? 1);
-    const submitted = {
-      name: this.#name,
-      indices: indices.length,
-      earlier,
-      plan,
-      whyJobPerCall,
-      outcomeJob,
+    const detached = {
+      ...options,
+      resume: { ...resume, update: stored !== undefined },
+      thenCommand,
     };
+    const only = isOnly ? states.flatMap(({ isOwn }, at) => (isOwn ? at : [])) : undefined;
+    const [run, outcomeJob] = await this.#withOutcomeJob(isComplete, (outcomeJob) =>
+      pmap.detach({ ...detached, script: { outcomeJob, only } }),
+    );
+    const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
     if (isComplete) this.#say(nothingToDoText(submitted));
     else this.#say(submittedText(submitted), followText(this.#folder));
     const mail = run.job && beginMail(directives, jobName, run.job);
@@ -165,11 +227,19 @@ class SbatchCommand {
         say(`WARNING: no mail at the start: ${stderr}`),
       );
     }
-    return !isComplete;
+    const unfinished = async () => {
+      const done = await (await this.#storedRun())?.doneCalls();
+      return states.filter(({ id, action }) => action === "computed" && !done?.has(id));
+    };
+    return { hasCalls: !isComplete, unfinished };
   }
 
   /** Lets this command run again when the run has ended, because a running plan cannot be extended. */
-  async #submitAfterRun(script: BatchScript, stored: NonNullable<StoredRun>): Promise<true> {
+  async #submitAfterRun(
+    script: BatchScript,
+    options: DetachOptions,
+    stored: NonNullable<StoredRun>,
+  ): Promise<Underway> {
     const { update, redo, acceptNewCode } = this.#flags;
     const { array, bytes } = this.#submission;
     if (script.identity !== stored.script?.identity && !update && !acceptNewCode) {
@@ -178,7 +248,8 @@ class SbatchCommand {
           "--accept-new-code or --update to submit this after it, or another --output-dir",
       );
     }
-    const text = `${indicesText(redo?.length ?? array?.indices.length ?? 1)} of ${this.#name}`;
+    if (redo !== undefined) await this.#plan(script, options, { stored, isOnly: true, redo });
+    const text = `${indicesText(array?.indices.length ?? 1)} of ${this.#name}`;
     const [, job] = await this.#withOutcomeJob(false, (outcomeJob) => {
       const waited = { script: bytes.toString("base64"), outcomeJob };
       return submitAfterRun(resolve(this.#folder), {
@@ -195,7 +266,14 @@ class SbatchCommand {
       `${text}${stands} will be submitted when its running indices have ended`,
       followText(this.#folder),
     );
-    return true;
+    // A plan also shows outdated results, which remain if the waiting command is refused.
+    const unfinished = async () => {
+      const now = { stored: await this.#storedRun(), isOnly: true };
+      return (await this.#plan(script, options, now)).states.filter(
+        ({ action }) => action === "computed",
+      );
+    };
+    return { hasCalls: true, unfinished };
   }
 
   /** Submits the job of `--parsable` around another submission, and prints it or else the run folder. */
@@ -230,17 +308,6 @@ async function choiceOf(flags: SbatchFlags, stored: { hasResults(): Promise<bool
   return flags.update || !(await stored.hasResults()) ? "update" : undefined;
 }
 
-/** Another range adds to the indices of the run, unless the script's results depend on the range. */
-function indicesOf(
-  { array, dependsOnRange }: Submission,
-  storedCalls: readonly unknown[][],
-): number[] {
-  if (array === undefined) return [0];
-  const earlier = storedCalls.flatMap(([input]) => (input as { index?: number })?.index ?? []);
-  const all = new Set([...(dependsOnRange ? [] : earlier), ...array.indices]);
-  return [...all].sort((a, b) => a - b);
-}
-
 function optionsOf(
   { directives, array }: Submission,
   flags: SbatchFlags,
@@ -264,11 +331,4 @@ function optionsOf(
     advice: "shell" as const,
     progress: !directives.has("quiet"),
   });
-}
-
-function refuseOutdated({ outdated }: UpdatePlan, folder: string, redo: ReadonlySet<number>): void {
-  const reasons = outdated.flatMap(({ reason, calls }) =>
-    calls.every((id) => redo.has(id)) ? [] : reason,
-  );
-  if (reasons.length > 0) throw new ScriptChangedError(folder, reasons);
 }

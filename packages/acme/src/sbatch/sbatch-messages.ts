@@ -8,8 +8,9 @@ import {
   whyScriptIsUnobserved,
 } from "@acme/client";
 import { commandText } from "@acme/runtime";
-import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
+import { counted, indicesName, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
+import type { IndexState } from "./index-plan.js";
 import { ownOptions } from "./sbatch-options.js";
 import { hidingCommand } from "./script-habits.js";
 import type { Submission } from "./submission.js";
@@ -18,6 +19,9 @@ export const say = (text: string): void => void process.stderr.write(`acme: ${te
 
 export const indicesText = (count: number): string =>
   count === 1 ? "1 index" : `${count} indices`;
+
+const namedIndices = (states: readonly IndexState[]): string =>
+  indicesName(states.map(({ index }) => index));
 
 /** Returns a command that acts on the run, which `run` names. */
 export const runCommandText = (command: string, run: string): string =>
@@ -37,9 +41,7 @@ export function thenWarning(command: string | undefined): string[] {
 /** What a submission computes. */
 export interface Submitted {
   readonly name: string;
-  /** How many indices the run has, and how many of them the command does not name. */
-  readonly indices: number;
-  readonly earlier: number;
+  readonly states: readonly IndexState[];
   /** Undefined for a new run. */
   readonly plan: UpdatePlan | undefined;
   /** Why each index gets a job of its own, if it does. */
@@ -52,18 +54,30 @@ const unobservedIn = (plan: UpdatePlan | undefined): string[] =>
     text.includes("not observed") ? `not checked: ${text}` : [],
   );
 
+const withAction = (states: readonly IndexState[], wanted: IndexState["action"]) =>
+  states.filter(({ action }) => action === wanted);
+
+/** Says what happens to the indices without a result that are not in the command's range. */
+function earlierText(states: readonly IndexState[]): string[] {
+  const earlier = states.filter(({ isOwn, action }) => !isOwn && action !== "kept");
+  if (earlier.length === 0) return [];
+  const which = `${namedIndices(earlier)} from earlier ranges`;
+  return earlier[0]?.action === "computed"
+    ? [`that includes ${which} without a result, which --only leaves out`]
+    : [`left out without a result: ${which}`];
+}
+
 export function submittedText(submitted: Submitted): string {
-  const { name, indices, earlier, plan, whyJobPerCall, outcomeJob } = submitted;
+  const { name, states, plan, whyJobPerCall, outcomeJob } = submitted;
   const { kept = 0, outdated = [] } = plan ?? {};
   const reasons = outdated.slice(0, 3).map(({ reason }) => reason);
-  const head = `submitted ${indicesText(indices - kept)} of ${name}`;
+  const computed = withAction(states, "computed");
+  const head = `submitted ${computed.length === 1 ? namedIndices(computed) : indicesText(computed.length)} of ${name}`;
   return [
     outcomeJob === undefined ? head : `${head}, for which job ${outcomeJob} stands`,
+    ...earlierText(states),
     ...(reasons.length === 0 ? [] : [`outdated: ${reasons.join(", ")}`]),
     ...(kept === 0 ? [] : [`${counted(kept, "result")} kept from before`]),
-    ...(earlier === 0
-      ? []
-      : [`earlier ranges have ${indicesText(earlier)} more, which run too if they have no result`]),
     ...(whyJobPerCall === undefined
       ? []
       : [`each gets a job of its own, because ${whyJobPerCall}`]),
@@ -71,12 +85,16 @@ export function submittedText(submitted: Submitted): string {
   ].join("; ");
 }
 
-export const nothingToDoText = ({ name, plan }: Submitted): string =>
+export const nothingToDoText = ({ name, plan, states }: Submitted): string =>
   [
-    `all indices of ${name} have succeeded before (outputs are checked only with --makes)`,
+    `${withAction(states, "left out").length > 0 ? "these" : "all"} indices of ${name} have succeeded before (outputs are checked only with --makes)`,
+    ...earlierText(states),
     "to run them again, give --redo or a new --output-dir",
     ...unobservedIn(plan),
   ].join("; ");
+
+export const unfinishedText = (left: readonly IndexState[], run: string): string =>
+  `${left.length === 0 ? "the run has died" : `${namedIndices(left)} did not succeed`}; see ${runCommandText("results", run)}`;
 
 export function firstWarnings(
   { text, code, directives, args, files }: Submission,
@@ -110,9 +128,11 @@ export function firstWarnings(
 
 export function translation(
   { output, error, files }: BatchScript,
-  indices: readonly number[],
+  states: readonly IndexState[],
   options: DetachOptions,
 ): string[] {
+  const indices = states.map(({ index }) => index);
+  const computed = withAction(states, "computed");
   const spell = spellingFor("shell");
   const flags = Object.entries(options).flatMap(([name, value]) => {
     if (spell(name) === name) return [];
@@ -135,7 +155,10 @@ export function translation(
     (path) => relative("", path) || ".",
   );
   return [
-    `${counted(indices.length, "call")}, with indices from ${indices[0]} to ${indices.at(-1)}`,
+    [
+      `to compute: ${computed.length === 0 ? "nothing" : namedIndices(computed)}`,
+      ...earlierText(states),
+    ].join("; "),
     `logs: ${output}${error ? ` and ${error}` : ""}`,
     `paths in the script: ${paths.join(", ") || "none"}`,
     `map options: ${flags.join(" ")}`,

@@ -31,7 +31,8 @@ export function ownOptions(): Command {
       "--output-dir <folder>",
       "run folder (default: in .acme-sbatch, named after script and arguments)",
     )
-    .option("--wait", "wait for the run to end, and exit with 1 if a call has failed")
+    .option("--only", "compute only these indices, not earlier ones that have no result")
+    .option("--wait", "wait for the run to end, and exit with 1 if an index has failed")
     .option("--dry-run", "show the translation and what would be computed, without submitting")
     .option("--job-per-call", "give each call its own job, for programs that use the job's id");
   addFlags(command, [local, maxMem, maxWalltime, retries, onError, thenCommand]);

@@ -11,6 +11,7 @@ import { readSubmission } from "./submission.js";
 export interface SbatchFlags
   extends Pick<DetachOptions, "outputDir" | "local" | "maxWalltime" | "needs" | "makes"> {
   readonly wait?: boolean;
+  readonly only?: boolean;
   readonly dryRun?: boolean;
   readonly jobPerCall?: boolean;
   readonly update?: boolean;

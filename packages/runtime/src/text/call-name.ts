@@ -11,3 +11,19 @@ export function callName(
   if (taskId === index) return `call ${index}`;
   return `${isPython ? "task_id" : "call"} ${taskId} at results[${index}]`;
 }
+
+/** The most ranges that a message lists. */
+const rangesShown = 5;
+
+/** Names the indices of a batch script as `--array` does: `index 3`, or `indices 1-4,7`. */
+export function indicesName(indices: readonly number[]): string {
+  const ranges: [first: number, last: number][] = [];
+  for (const index of indices.toSorted((a, b) => a - b)) {
+    const last = ranges.at(-1);
+    if (last?.[1] === index - 1) last[1] = index;
+    else ranges.push([index, index]);
+  }
+  const shown = ranges.slice(0, rangesShown).map(([a, b]) => (a === b ? a : `${a}-${b}`));
+  const more = ranges.slice(rangesShown).reduce((sum, [a, b]) => sum + b - a + 1, 0);
+  return `${indices.length === 1 ? "index" : "indices"} ${shown.join()}${more > 0 ? ` and ${more} more` : ""}`;
+}

@@ -1,6 +1,6 @@
 // Text helpers without I/O, which the pure state machines (`core/` folders) and the dashboard may also
 // import.
-export { callName } from "./call-name.js";
+export { callName, indicesName } from "./call-name.js";
 export { inputText, isNumberText, roundedText, withoutFormula } from "./cells.js";
 export {
   barText,

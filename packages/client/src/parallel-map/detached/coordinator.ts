@@ -233,6 +233,7 @@ class RunCoordinator {
       fn,
       cwd,
       inputs: takeInputs(fn, inputs),
+      only: run.only,
       coordinator: this.#facts(await memoryKill),
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype },

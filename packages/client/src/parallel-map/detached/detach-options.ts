@@ -20,7 +20,13 @@ export interface OwnDetachOptions {
   /** Adds a job without a worker that may coordinate, with these directives in place of `jobOptions`. */
   readonly coordinatorOptions?: string | readonly string[] | undefined;
   /** @internal Set by `acme sbatch`, which reports the submission itself, apart from warnings. */
-  readonly script?: { readonly outcomeJob: string | undefined } | undefined;
+  readonly script?: ScriptSubmission | undefined;
+}
+
+interface ScriptSubmission {
+  readonly outcomeJob: string | undefined;
+  /** The positions of the only calls that are computed, and that decide the outcome. By default, all. */
+  readonly only?: readonly number[] | undefined;
 }
 
 const keptNames = Object.entries(mapOptions)

@@ -79,7 +79,7 @@ export async function detachRun(
     ...given.options,
     python: await interpreterOf({ ...given, options: withPython }),
   };
-  const definition = { ...given, options };
+  const definition = { ...given, options, only: asked.script?.only };
   const isShown = (text: string) =>
     options.progress !== false && (asked.script === undefined || text.startsWith("WARNING"));
   const say: Say = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
@@ -170,7 +170,7 @@ async function submit(
   say: Say,
 ): Promise<Submitted> {
   let memoryEstimate: Promise<number | undefined> | undefined;
-  const groups = jobGroups(definition, folder.done, async () => {
+  const groups = jobGroups(definition, folder.settled, async () => {
     if (memoryEstimate === undefined)
       say("running a few calls locally to estimate their memory use");
     memoryEstimate ??= definition.estimateMemory?.().catch(() => undefined);
@@ -178,7 +178,7 @@ async function submit(
   });
   const [{ wish }] = groups;
   // If no calls are left, the background process finishes the container and no job is submitted.
-  const isComplete = folder.found === definition.inputs.count;
+  const isComplete = folder.settled.size === definition.inputs.count;
   const provider = definition.options.local || isComplete ? undefined : await providerFor(wish);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
@@ -199,7 +199,7 @@ async function submit(
   // Claim the private folder, or another map would remove it as abandoned.
   const token = await OwnerToken.claim(run.kept.folder);
   const queue = jobsOf(run);
-  const counts = { calls: definition.inputs.count, done: folder.found };
+  const counts = { calls: definition.inputs.count - folder.leftOut.size, done: folder.found };
   try {
     await writeJson(requestPath(run.kept.folder), request);
     await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
@@ -226,19 +226,20 @@ async function submit(
 }
 
 function submissionOf(
-  { paths: { folder, records, name } }: RunSession,
+  { paths: { folder, records, name }, leftOut }: RunSession,
   batchSystem: string | undefined,
   { coordinator, script }: OwnDetachOptions,
 ): Submission {
   const id = randomUUID();
   const run = { id, kept: keptOf(id), folder, records, name, batchSystem, host: hostname() };
   const inJob = coordinator !== "here" && jobsOf({ ...run, inJob: false })?.mayCoordinate === true;
-  return { ...run, inJob, inAnyJob: inJob, outcomeJob: script?.outcomeJob, startsWaiting: true };
+  const ofScript = { outcomeJob: script?.outcomeJob, leftOut: leftOut.size || undefined };
+  return { ...run, inJob, inAnyJob: inJob, ...ofScript, startsWaiting: true };
 }
 
 function requestOf(
   run: Submission,
-  { options, inputs, cwd = process.cwd() }: MapDefinition,
+  { options, inputs, only, cwd = process.cwd() }: MapDefinition,
   { session, inputBytes }: RunSession,
   { thenCommand, coordinatorOptions }: OwnDetachOptions,
 ): Omit<Request, "module"> {
@@ -250,6 +251,7 @@ function requestOf(
     coordinatorOptions,
     coordinatorBytes: coordinatorBytes(inputs.count, inputBytes),
     session,
+    only,
     cwd,
     options: { ...rest, interactive: false },
     command: process.argv,

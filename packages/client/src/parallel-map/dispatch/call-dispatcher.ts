@@ -207,7 +207,7 @@ export class CallDispatcher {
     // Placement is unnecessary on the map's own batch jobs, which are sized for their calls.
     if (!client || this.ownJobs || !differInSize(this.#definition.inputs.requests)) return task;
     const onWaiting = () => this.#tellOfMissing(null);
-    const placing = { client, task, done: this.#folder?.done, signal, onWaiting };
+    const placing = { client, task, done: this.#folder?.settled, signal, onWaiting };
     try {
       return { ...task, optionsOf: await placeCalls(this.#definition, placing) };
     } catch (error) {
@@ -292,7 +292,7 @@ export class CallDispatcher {
     if (this.ownJobs === undefined) return new TaskSender(client, task, listener);
     const run = {
       definition: this.#definition,
-      done: this.#folder?.done,
+      done: this.#folder?.settled,
       killedBefore: this.#killedBefore(),
     };
     return new JobSender(client, run, task, listener);
@@ -374,6 +374,7 @@ export class CallDispatcher {
     const grown: { index: number; attempts: number; size: JobSize }[] = [];
     for (const ownArgs of calls) {
       const index = this.#nextIndex++;
+      if (this.#folder?.leftOut.has(index)) continue;
       const value = this.#folder?.done.get(index);
       this.#ownArgs.set(index, ownArgs);
       const before = value === undefined ? this.#folder?.setback(index) : undefined;

@@ -194,6 +194,8 @@ export interface MapDefinition {
   readonly delayedStart?: { hasCome: boolean };
   /** Whether the job options were inherited from the run that is being resumed. */
   readonly keepsJobOptions?: boolean;
+  /** The positions of the only calls that may be computed. By default, all may. */
+  readonly only?: readonly number[] | undefined;
   /** Set if this process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
   /** Called with the path of the container as soon as the container exists. */

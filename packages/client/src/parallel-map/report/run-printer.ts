@@ -144,7 +144,8 @@ export class RunPrinter {
   }
 
   begin(inputs: Inputs, { where, cluster, inJobs = false, notes, known }: RunStart): void {
-    const { count, description, isGuessed } = inputs;
+    const { description, isGuessed } = inputs;
+    const count = this.#report.total;
     const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
     const start = `${calls} of ${this.#name} on ${where}`;
     this.#inJobs = inJobs;

@@ -35,6 +35,8 @@ export interface UpdatePlan {
   readonly watched: readonly string[];
   /** Descriptions of what is not checked for changes. */
   readonly notWatched: readonly string[];
+  /** @internal For a batch script, the state of each call, by position. */
+  readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];
 }
 
 export interface PlanReport {
@@ -71,6 +73,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       warnings,
       watched,
       notWatched,
+      ...(commandSpec(map.fn)?.script && { scriptCalls: scriptCallsOf(compared) }),
     },
     lines: [counts, checked, unchecked],
     inUpdate: {
@@ -82,6 +85,14 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       details: [checked, ...(showsUnchecked ? [] : [unchecked])],
     },
   };
+}
+
+function scriptCallsOf({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {
+  const pending = new Set(plan.pending);
+  return Array.from({ length: plan.kept + pending.size }, (_, at) => {
+    const id = taskIdAt(calls, at);
+    return { id, isKept: !pending.has(id) };
+  });
 }
 
 /** Whether the map's function is Python's, and the files that it opens are recorded. On Dask's workers they are not. */

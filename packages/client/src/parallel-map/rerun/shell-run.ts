@@ -16,6 +16,8 @@ interface StoredShellRun {
   /** The arguments of its calls; undefined if they were too large to be stored. */
   calls(): Promise<readonly unknown[][] | undefined>;
   hasResults(): Promise<boolean>;
+  /** The numbers of the calls whose results are valid under the accepted plan. */
+  doneCalls(): Promise<Set<number>>;
 }
 
 /** @internal Returns undefined if there is no readable run. Any error is reported later, when the map is computed. */
@@ -32,6 +34,10 @@ export async function storedShellRun(
     async hasResults() {
       const calls = await (await RunState.load(storedRun)).calls();
       return calls.some(({ newest }) => newest !== undefined);
+    },
+    async doneCalls() {
+      const calls = await (await RunState.load(storedRun)).calls();
+      return new Set(calls.flatMap(({ id, result }) => (result === undefined ? [] : id)));
     },
     async calls() {
       const inputs = await restoreInputs(storedRun, { skipsCode: true }).catch(() => undefined);

@@ -257,12 +257,12 @@ export class MapRun<R, O extends Output = "files">
     if (leavesFiles(options.output ?? "files"))
       this.#session = await RunSession.open(this.#definition, hash);
     else refuseMissingNeeds(this.#definition);
+    this.#report.total -= this.#session?.leftOut.size ?? 0;
     const calls = this.#newCalls();
     this.#calls = calls;
     try {
       this.#introduce(logfile);
-      const known = this.#session?.found ?? 0;
-      if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls);
+      if ((this.#session?.settled.size ?? 0) === inputs.count) return await this.#handOut(calls);
       if (withoutPython !== undefined) throw withoutPython.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.say(storedFunctionText(fn, options.advice));
@@ -374,7 +374,7 @@ export class MapRun<R, O extends Output = "files">
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const known = this.#session?.found ?? 0;
     const estimated = estimate && this.#printer.estimated(estimate);
-    const [{ wish }] = jobGroups(this.#definition, this.#session?.done, estimated);
+    const [{ wish }] = jobGroups(this.#definition, this.#session?.settled, estimated);
     const { kept, batchSystem } = coordinator ?? wish;
     const local = coordinator ? batchSystem === undefined : options.local;
     const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
@@ -432,7 +432,8 @@ export class MapRun<R, O extends Output = "files">
     const { failed, total } = this.#report;
     const complete = failed > 0 ? "failed" : "done";
     const goesOn = this.#calls?.hasGivenUp === true;
-    await this.#session?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
+    const count = total + (this.#session?.leftOut.size ?? 0);
+    await this.#session?.close(end === "complete" ? complete : "cancelled", count, { goesOn });
   }
 
   /** Like `#close`, but returns the error, since throwing in a `finally` block would hide an earlier error. */

@@ -3,6 +3,7 @@
 // without loss. Then the run's records are switched to the new plan.
 
 import { rename } from "node:fs/promises";
+import { basename } from "node:path";
 import {
   acceptPlan,
   dropObjects,
@@ -12,6 +13,7 @@ import {
   type StoredResult,
   type StoredRun,
   secureResults,
+  taskIdAt,
 } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
 import { storeRequests } from "../rerun/stored-requests.js";
@@ -87,4 +89,22 @@ async function keepContainer({
   owner.refuseUnlessHeld();
   await rename(container, path);
   return { path, ids };
+}
+
+/**
+ * Deletes the old container if all its results have been recomputed. Otherwise returns a warning.
+ *
+ * @param done - the session's results, by position
+ */
+export async function dropKeptContainer(
+  { storedRun, owner }: OwnedRun,
+  kept: KeptContainer | undefined,
+  done: ReadonlyMap<number, unknown>,
+): Promise<string | undefined> {
+  if (kept === undefined) return undefined;
+  const isBack = new Set([...done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
+  if (!kept.ids.every((id) => isBack.has(id)))
+    return `the files of some results are gone: ${basename(kept.path)} has what is left of them`;
+  await owner.delete(kept.path);
+  return undefined;
 }

@@ -3,7 +3,7 @@
 // derived from those outcomes. The plan says which results to keep and which calls to run.
 
 import { existsSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import type { CallJob } from "@acme/calls";
 import {
   argumentColumns,
@@ -40,16 +40,18 @@ import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { tidyRunFolders } from "../control/cleanup.js";
 import type { JobSize } from "../core/state.js";
+import type { DoneCalls } from "../dispatch/job-groups.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
-import { type AcceptedPlan, acceptRun } from "./accept-run.js";
+import { type AcceptedPlan, acceptRun, dropKeptContainer } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
 import { FailuresFile } from "./failures-file.js";
 import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
+import { leftOutCalls, settledCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
 import { mapOnDisk } from "./plan-run.js";
 import { damageNotes, manyFilesNotes, RunFileWriter } from "./run-warnings.js";
@@ -79,6 +81,9 @@ export class RunSession {
   readonly usages = new CallUsages();
   /** The stored result of each successful call, by position. */
   readonly done = new Map<number, WrittenResult>();
+  /** The calls without a result that this session does not compute. `settled` has these and the done ones. */
+  readonly leftOut: ReadonlySet<number>;
+  readonly settled: DoneCalls;
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
   readonly #errors: ErrorFiles;
@@ -101,6 +106,8 @@ export class RunSession {
     this.isNew = run.isNew;
     this.session = 1 + state.journal.sessions;
     this.found = kept.size;
+    this.leftOut = leftOutCalls(map, kept);
+    this.settled = settledCalls(this.done, this.leftOut);
     this.files = setup.files;
     this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shown = new Set(map.options.inputWarnings);
@@ -264,14 +271,8 @@ export class RunSession {
     const { rules, run: file, paths } = this.#run.storedRun;
     const { origin } = this;
     const run = { run: paths.run, runId: origin.runId };
-    return {
-      name: paths.name,
-      payload: paths.written,
-      ...rules,
-      origin,
-      revision: file.revision,
-      run,
-    };
+    const place = { name: paths.name, payload: paths.written };
+    return { ...place, ...rules, origin, revision: file.revision, run };
   }
 
   /**
@@ -422,14 +423,8 @@ export class RunSession {
     const warnings = await this.files.end(results, how);
     if (warnings === undefined) await this.files.save();
     else this.#runFile.replaceWarnings("files", warnings);
-    const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
-    if (path === undefined) return;
-    const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
-    if (ids.every((id) => isBack.has(id))) await this.#run.owner.delete(path);
-    else
-      this.#runFile.warn(
-        `the files of some results are gone: ${basename(path)} has what is left of them`,
-      );
+    const loss = await dropKeptContainer(this.#run, this.#accepted?.keptContainer, this.done);
+    if (loss !== undefined) this.#runFile.warn(loss);
   }
 
   /** @returns whether the container has the results of all calls, so that their files are not needed */
@@ -439,7 +434,7 @@ export class RunSession {
     const isRewritten = !this.#run.isInside && !this.#run.isSettled;
     if (isRewritten && isAllInside && this.container.replacesFiles)
       await this.#runFile.markTidied();
-    await this.#failures.write(this.#run.owner, this.paths, calls);
+    await this.#failures.write(this.#run, calls, this.leftOut);
     return isAllInside;
   }
 

@@ -30,6 +30,8 @@ export interface Submission {
   readonly host: string;
   /** The job that ends with the outcome of this submission, as `sbatch --parsable` has printed it. */
   readonly outcomeJob?: string | undefined;
+  /** The number of calls without a result that this submission does not compute, if there are any. */
+  readonly leftOut?: number | undefined;
   /** Whether its processes start the submissions that wait for it. Those of version 0.4.0 do not. */
   readonly startsWaiting?: true | undefined;
 }
@@ -42,6 +44,8 @@ export interface Request extends Submission {
   /** The number and command line of the session that submitted the run. */
   readonly session: number;
   readonly command: readonly string[];
+  /** The positions of the only calls that are computed. By default, all are. */
+  readonly only?: readonly number[] | undefined;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** URL of the module that registers the batch system. */

@@ -47,6 +47,8 @@ export interface DetachedStatus {
   readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
   /** The submissions that start when the run has ended, such as further indices of `acme sbatch`. */
   readonly queued?: readonly string[] | undefined;
+  /** Number of calls without a result that `acme sbatch --only` has left out. `state` is not about them. */
+  readonly leftOut?: number | undefined;
   /** Path of the coordinator's log. */
   readonly log: string;
 }
@@ -73,10 +75,12 @@ export async function statusOf(
 ): Promise<DetachedStatus> {
   const log = logOf(run);
   try {
-    const found = read(run, "-end") ?? (await lookAt(run, counts));
+    const found = read(run, "-end") ?? (await lookAt(run, run.leftOut ? ownCounts(run) : counts));
     // Read the outcome again, since the run may have ended normally during the query.
     const queued = waitingFor(run).map(({ text }) => text);
-    return { ...(read(run, "-end") ?? found), ...(queued.length > 0 && { queued }), log };
+    const { leftOut } = run;
+    const more = { ...(queued.length > 0 && { queued }), ...(leftOut && { leftOut }) };
+    return { ...(read(run, "-end") ?? found), ...more, log };
   } catch (error) {
     return { state: "unknown", cause: (error as Error).message, log };
   }
@@ -90,6 +94,12 @@ export const movedEnd = (folder: string): RunEnd => ({
 interface Counts {
   readonly ended: number;
   readonly missing: number;
+}
+
+/** Counts without the calls that are left out, which the run's records do not tell from the others. */
+function ownCounts(run: Submission): Counts {
+  const { calls, done, failed } = progressOf(run);
+  return { ended: done + failed, missing: calls - done - failed };
 }
 
 async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<DetachedStatus, "log">> {

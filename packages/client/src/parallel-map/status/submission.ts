@@ -45,8 +45,8 @@ export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   // runs.
   const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? told;
   const isHere = isSamePlace(place, records);
-  const { outcomeJob, startsWaiting } = request ?? told;
-  const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting };
+  const { outcomeJob, startsWaiting, leftOut } = request ?? told;
+  const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...facts };
   if (!isHere && request !== undefined) {
     // If the original still exists, this folder is a copy. Otherwise the run was moved.

@@ -1,0 +1,76 @@
+// Submits parts of an array with `acme sbatch --local`: `--only`, and ranges that wait for a running one.
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it, vi } from "vitest";
+import { itInSoak } from "../soak-mode.js";
+import { arrayProject, runFolder } from "./fixtures/array-project.js";
+
+vi.setConfig({ testTimeout: 240_000 });
+
+const patiently = { timeout: 120_000, interval: 100 };
+
+it("computes only the given indices, and keeps the failures of the others", async () => {
+  const { acme, write, submit } = arrayProject("1-3", "test -e licence; echo $ID >> made");
+  expect(await submit()).toMatchObject({ exitCode: 1, made: "" });
+  write("licence", "");
+  const then = ["--then", "echo $ACME_RUN_STATE > state"];
+  expect(await submit("--only", "--array=2", ...then)).toMatchObject({ exitCode: 0, made: "2" });
+  expect(acme.lines("state")).toEqual(["done"]);
+  expect(await acme.describe(runFolder)).toMatchObject({ calls: 3, done: 1, failed: 2 });
+  const listed = JSON.parse(readFileSync(join(acme.cwd, runFolder, "failures.json"), "utf8"));
+  expect(listed).toMatchObject({ calls: 3, failed: 2, failures: [{ index: 0 }, { index: 2 }] });
+  const plain = await submit("--array=3", "--then", ":");
+  expect(plain).toMatchObject({ exitCode: 0, made: "1,3" });
+  expect(plain.stderr).toMatch(/includes index 1 from earlier ranges.*--only/);
+});
+
+itInSoak("leaves an outdated index outside the range outdated", async () => {
+  const { acme, write, submit } = arrayProject("1-2", 'sed -n "$ID"p list >> made');
+  write("list", "a\nb\n");
+  await submit();
+  write("list", "A\nB\n");
+  expect((await submit("--only", "--array=1")).stderr).toContain("list changed");
+  expect(await submit("--only", "--array=1", "--update")).toMatchObject({ exitCode: 0, made: "A" });
+  expect(await submit("--only", "--array=1")).toMatchObject({ exitCode: 0, made: "" });
+  expect((await submit("--only", "--array=1", "--redo", "0")).made).toBe("A");
+  expect((await submit("--only", "--array=1", "--accept-new-code")).made).toBe("");
+  expect(await acme.describe(runFolder)).toMatchObject({ calls: 2, done: 1, missing: 1 });
+  const confused = await submit("--only", "--array=1", "--redo", "1");
+  expect(confused.stderr).toMatch(/call 1 is index 2.*--redo 0 for index 1/);
+  expect((await submit("--update")).made).toBe("B");
+});
+
+itInSoak("still leaves indices out after another coordinator has taken over", async () => {
+  const body =
+    "test -e licence; touch began; until [ -e go ]; do sleep 0.1; done; echo $ID >> made";
+  const { acme, write, submit, exists } = arrayProject("1-4", body);
+  await submit();
+  write("licence", "");
+  const submitted = submit("--only", "--array=2-3%1");
+  await vi.waitUntil(() => exists("began"), patiently);
+  const state = join(acme.cwd, runFolder, ".acme/detached-state.json");
+  const coordinator = () => JSON.parse(readFileSync(state, "utf8")).pid;
+  const first = coordinator();
+  process.kill(first, "SIGKILL");
+  await vi.waitUntil(() => coordinator() !== first, patiently);
+  write("go", "");
+  expect((await submitted).exitCode).toBe(0);
+  expect([...new Set(acme.lines("made"))].sort()).toEqual(["2", "3"]);
+  expect(await acme.describe(runFolder)).toMatchObject({ done: 2, failed: 2 });
+});
+
+it("computes a range that is submitted during a run afterwards, and interrupts nothing", async () => {
+  const body =
+    "echo $ID >> began; until [ -e go ]; do sleep 0.1; done; test $ID != 1; echo $ID >> made";
+  const { acme, write, submit, exists } = arrayProject("1-2%1", body);
+  const first = submit();
+  await vi.waitUntil(() => exists("began"), patiently);
+  const second = submit("--array=3");
+  const queued = async () => (await acme.describe(runFolder)).detached?.queued;
+  await vi.waitUntil(queued, patiently);
+  write("go", "");
+  // Each command's exit code is about its own indices, and the second does not retry index 1.
+  expect([(await first).exitCode, (await second).exitCode]).toEqual([1, 0]);
+  expect(acme.lines("began")).toEqual(["1", "2", "3"]);
+  expect(acme.lines("made")).toEqual(["2", "3"]);
+});

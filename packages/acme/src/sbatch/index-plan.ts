@@ -1,0 +1,78 @@
+// Decides what a command of `acme sbatch` does with each index of its run.
+//
+// Example: indices 1 to 4 have failed, and the command has `--array=1`. The run keeps all four as its inputs. A
+// plain command computes all four, three of them as earlier ones. With `--only` it leaves those three out.
+import type { UpdatePlan } from "@acme/client";
+import { MapUsageError } from "../errors.js";
+import type { Submission } from "./submission.js";
+
+export interface IndexState {
+  readonly index: number;
+  /** The number of its call. */
+  readonly id: number;
+  /** Whether the command's range has it. */
+  readonly isOwn: boolean;
+  /** `kept` if it has a valid result. */
+  readonly action: "kept" | "computed" | "left out";
+}
+
+export const ownIndices = ({ array }: Submission): readonly number[] => array?.indices ?? [0];
+
+/** Another range adds to the indices of the run, unless the script's results depend on the range. */
+export function indicesOf(submission: Submission, storedCalls: readonly unknown[][]): number[] {
+  const keepsEarlier = submission.array !== undefined && !submission.dependsOnRange;
+  const earlier = storedCalls.flatMap(([input]) => (input as { index?: number })?.index ?? []);
+  const all = new Set([...(keepsEarlier ? earlier : []), ...ownIndices(submission)]);
+  return [...all].sort((a, b) => a - b);
+}
+
+/**
+ * @param indices - all indices of the run, in the order of its calls
+ * @param plan - undefined for a new run
+ */
+export function indexStates(
+  indices: readonly number[],
+  plan: UpdatePlan | undefined,
+  command: { readonly own: readonly number[]; readonly isOnly: boolean },
+): IndexState[] {
+  const own = new Set(command.own);
+  return indices.map((index, at) => {
+    const { id = at, isKept = false } = plan?.scriptCalls?.[at] ?? {};
+    const isOwn = own.has(index);
+    const action = isKept ? "kept" : isOwn || !command.isOnly ? "computed" : "left out";
+    return { index, id, isOwn, action };
+  });
+}
+
+/**
+ * Refuses to discard a result that the command would not compute again. The user has probably typed an index.
+ *
+ * @throws MapUsageError
+ */
+export function refuseRedoOutside(states: readonly IndexState[], redo: readonly number[]): void {
+  const outside = states.find(({ id, isOwn }) => !isOwn && redo.includes(id));
+  if (outside === undefined) return;
+  const meant = states.find(({ index, isOwn }) => isOwn && index === outside.id);
+  throw new MapUsageError(
+    `--redo takes call numbers, and call ${outside.id} is index ${outside.index}, which this command ` +
+      `leaves out: add it to --array${meant ? `, or give --redo ${meant.id} for index ${meant.index}` : ""}`,
+  );
+}
+
+/**
+ * Returns the outdated results that stop a repeat without `--update`. A result that an earlier update has
+ * already invalidated does not, as long as its index is left out.
+ *
+ * @param done - the calls whose results are valid so far
+ */
+export function blockingChanges(
+  { outdated }: UpdatePlan,
+  states: readonly IndexState[],
+  { redo, done }: { readonly redo: readonly number[]; readonly done: ReadonlySet<number> },
+): UpdatePlan["outdated"] {
+  const harmless = new Set(redo);
+  for (const { id, action } of states) if (action === "left out" && !done.has(id)) harmless.add(id);
+  return outdated
+    .map(({ reason, calls }) => ({ reason, calls: calls.filter((id) => !harmless.has(id)) }))
+    .filter(({ calls }) => calls.length > 0);
+}
