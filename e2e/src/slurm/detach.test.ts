@@ -68,11 +68,12 @@ async function expectFinished(calls: number): Promise<void> {
   await expect.poll(() => queued(farm), long).toEqual([]);
 }
 
-/** Puts a script in front of the real sbatch. */
+/** Puts a script in front of the real sbatch, for the submissions that are not mere tests. */
 async function filterSubmissions(lines: string): Promise<void> {
   const sbatch = (await farm.run("sh", ["-c", "command -v sbatch"])).trim();
   mkdirSync(join(acme.cwd, "bin"));
-  put("bin/sbatch", `#!/bin/sh\ncd ${acme.cwd}\n${lines}\nexec ${sbatch} "$@"\n`);
+  const test = `case "$*" in *--test-only*) exec ${sbatch} "$@" ;; esac`;
+  put("bin/sbatch", `#!/bin/sh\n${test}\ncd ${acme.cwd}\n${lines}\nexec ${sbatch} "$@"\n`);
   chmodSync(join(acme.cwd, "bin/sbatch"), 0o755);
   acme = new AcmeCommand(acme.cwd, { ...farm.env, PATH: `${acme.cwd}/bin:${process.env.PATH}` });
 }

@@ -61,19 +61,25 @@ export function callSize(directives: Directives) {
   };
 }
 
+/** Whether `--clusters` leaves the choice of the cluster to sbatch. */
+export const hasSeveralClusters = (directives: Directives): boolean =>
+  /,|^all$/i.test(directives.get("clusters") ?? "");
+
 export function slurmOptions(directives: Directives): DetachOptions {
   const { memoryMib, minutes } = callSize(directives);
   const [partition, secondPartition] = directives.get("partition")?.split(",") ?? [];
+  // This cluster need not have the partition of another.
+  const isOfAnyCluster = hasSeveralClusters(directives);
   const isPassedOn = ([name, value]: readonly [string, string]) => {
     if (name === "mem" || name === "mem-per-cpu") return memoryMib === undefined;
-    if (name === "partition") return secondPartition !== undefined;
+    if (name === "partition") return secondPartition !== undefined || isOfAnyCluster;
     return name === "signal" ? parseBatchSignal(value) === undefined : !ours.has(name);
   };
   const walltime =
     minutes && (Number.isFinite(minutes) ? formatWalltime(minutes * 60) : "UNLIMITED");
   return {
     batchSystem: "slurm",
-    partition,
+    partition: isOfAnyCluster ? undefined : partition,
     account: directives.get("account"),
     memPerCall: memoryMib && `${memoryMib}MiB`,
     walltime,

@@ -34,7 +34,7 @@ import {
   runOutcomeJob,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { localOptions, slurmOptions } from "./resources.js";
+import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import {
   firstWarnings,
   followText,
@@ -316,8 +316,9 @@ function optionsOf(
   const place = flags.local ? localOptions(directives) : slurmOptions(directives);
   const atOnce =
     array?.throttle && Math.min(array.throttle, place.nWorkers ?? Number.POSITIVE_INFINITY);
-  // The partitions must be looked up on the cluster to which the jobs go.
-  if (directives.has("clusters")) process.env.SLURM_CLUSTERS = directives.get("clusters");
+  // The partitions must be looked up on the cluster to which the jobs go. scontrol accepts only one.
+  if (directives.has("clusters") && !hasSeveralClusters(directives))
+    process.env.SLURM_CLUSTERS = directives.get("clusters");
   return definedOnly({
     ...optionsFromFlags(flags),
     ...place,

@@ -35,6 +35,8 @@ export interface Command {
   readonly unset?: readonly string[] | undefined;
   /** Matches error lines that do not count as failure, such as those about a job that has already ended. */
   readonly forgives?: RegExp | undefined;
+  /** Whether the command's answer is its standard error instead of its standard output. */
+  readonly answersOnStderr?: boolean | undefined;
   /** Where the command starts jobs, which inherit its environment. Undefined if it starts none. */
   readonly submitsTo?: "queue" | "this-machine" | undefined;
   /** Called just before the command runs. Throwing prevents it from running. */

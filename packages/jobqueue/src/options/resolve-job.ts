@@ -226,6 +226,7 @@ export function configuredJob(system: BatchSystem, config: Config) {
     directives: readDirectives(find("jobExtraDirectives")),
     skip: readLines(find("jobDirectivesSkip")),
     jobName: optionalText(find("jobName")),
+    queue: optionalText(find("queue")),
     account: optionalText(find("account")) ?? optionalText(find("project")),
     memoryBytes: readBytes(find("memory")),
     /** Whether the memory request is given verbatim, so that nothing can be added to it. */

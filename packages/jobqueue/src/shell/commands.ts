@@ -90,7 +90,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   // Some commands print their errors to stdout.
   const complaint = stderr.trim() === "" ? stdout : stderr;
   if (!result.failed || isForgiven(stderr, forgives) || isForgiven(complaint, forgives)) {
-    return stdout;
+    return command.answersOnStderr ? stderr : stdout;
   }
   const said = stderr.trim() || stdout.trim().slice(0, 1_000);
   const how = exitCode === null ? "it was ended" : `exit code ${exitCode}`;

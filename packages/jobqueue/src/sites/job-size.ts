@@ -9,6 +9,7 @@ import {
   type JobRequest,
   limitFor,
   type PartitionLimits,
+  parseMemory,
   resolveRequest,
   withCoordinator,
 } from "./memory-request.js";
@@ -32,6 +33,21 @@ export interface SizeFacts extends PartitionLimits {
   readonly skipsMemory: boolean;
   /** Whether SLURM kills a whole job when one of its processes runs out of memory (`OOMKillStep`). */
   readonly endsJobsOnOom?: boolean;
+  /** Whether the partition or the cluster sets `DefCpuPerGPU` or `DefMemPerGPU`. */
+  readonly hasGpuDefaults?: boolean;
+  /** True if the jobs may go to another partition than the one that sizes them. */
+  readonly isGuess?: boolean | undefined;
+}
+
+export const whereText = ({ partition, isGuess }: SizeFacts): string =>
+  isGuess ? "" : ` in ${partition.name}`;
+
+/** Returns what a worker's job asks for whatever its partition. A site may choose the partition by that. */
+export function workerRequest(setup: Setup): JobQueueOptions {
+  const memoryMib = parseMemory(setup.memPerWorker);
+  const cores = Math.max(setup.coresPerWorker ?? 1, setup.processes);
+  const jobMib = memoryMib && memoryMib + (setup.coordinatorMib ?? 0);
+  return { ...memoryOptions(memoryMib, jobMib), cores, processes: 1, ...tasksFor(setup, cores) };
 }
 
 /** @throws JobOptionError */
@@ -78,7 +94,7 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
       processes,
       nWorkers,
     },
-    text: `${counted(nWorkers, "worker")} in ${facts.partition.name}: ${each}`,
+    text: `${counted(nWorkers, "worker")}${whereText(facts)}: ${each}`,
     warnings: requestWarnings(setup, job, facts),
   };
 }
@@ -125,7 +141,7 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: 
     processes: workers,
     nWorkers: filling.nodes * workers,
   };
-  const where = `${counted(filling.nodes, "whole node")} in ${facts.partition.name}`;
+  const where = `${counted(filling.nodes, "whole node")}${whereText(facts)}`;
   const each = `${workerText(cores, eachMib, setup)} each`;
   const kept = coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
   return { options, text: `${where}, with ${counted(workers, "worker")} per node: ${each}${kept}` };

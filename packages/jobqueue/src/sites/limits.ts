@@ -14,6 +14,8 @@ export const siteLimits = Object.freeze({
   leastWorkerMib: 250,
   /** Timeout for querying the accounting database. After it, jobs are submitted without knowing the limits. */
   accountingAnswerMs: 5_000,
+  /** Timeout for `sbatch --test-only`. After it, jobs are sized without knowing where they go. */
+  testAnswerMs: 15_000,
   /** Older PBS releases reject longer job names. */
   pbsNameLength: 15,
   nameLength: 64,

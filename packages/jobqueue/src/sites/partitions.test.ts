@@ -13,6 +13,7 @@ describe("partitions", () => {
     expect(all[0]).toEqual({
       name: "8GBXS",
       defaultTimeMs: 1_800_000,
+      hasGpuDefaults: false,
       maxTimeMs: Number.POSITIVE_INFINITY,
       isDefault: true,
       isUp: true,

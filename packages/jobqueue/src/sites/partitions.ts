@@ -14,6 +14,8 @@ export interface Partition {
   readonly defMemPerCpuMib: number | null;
   /** The default memory per node, if the site has configured that instead. */
   readonly defMemPerNodeMib: number | null;
+  /** Whether jobs get a default number of CPUs, or default memory, for each GPU. */
+  readonly hasGpuDefaults?: boolean;
   /** Asking for more per core makes SLURM allot more cores. */
   readonly maxMemPerCpuMib: number | null;
   readonly maxMemPerNodeMib: number | null;
@@ -60,6 +62,7 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
         /^(NODE|TOPO)$/.test(fields.get("Exclusive") ?? ""),
       defMemPerCpuMib: limitOf(fields.get("DefMemPerCPU")),
       defMemPerNodeMib: limitOf(fields.get("DefMemPerNode")),
+      hasGpuDefaults: /PerGPU/i.test(fields.get("JobDefaults") ?? ""),
       maxMemPerCpuMib: limitOf(fields.get("MaxMemPerCPU")),
       maxMemPerNodeMib: limitOf(fields.get("MaxMemPerNode")),
       defaultTimeMs: parseTimeLimit(fields.get("DefaultTime")),

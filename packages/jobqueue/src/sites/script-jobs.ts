@@ -1,14 +1,19 @@
 // Sizes the SLURM jobs for a batch script. The script's own directives request CPUs, tasks and GPUs. This
-// adds memory for acme's processes, and time for further calls, but only as far as the site's limits allow.
+// adds memory for acme's processes, and time for further calls, but only as far as the site's limits allow,
+// and only if SLURM still accepts the job for the same partition.
+import { isDeepStrictEqual } from "node:util";
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { counted, formatWalltime } from "@acme/runtime/text";
 import { exportScriptJob } from "@acme/runtime/values";
-import { lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
-import type { JobSize, SizeFacts } from "./job-size.js";
+import type { JobQueueOptions } from "../cluster-options.js";
+import { directedGpus, lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
+import { isSkipped } from "../drivers/script-text.js";
+import { type JobSize, type SizeFacts, whereText } from "./job-size.js";
 import { siteLimits } from "./limits.js";
 import { mib, withCoordinator } from "./memory-request.js";
 import { type Partition, parseTimeLimit } from "./partitions.js";
 import type { Setup } from "./setup-options.js";
+import type { SubmissionTest, TestAnswer } from "./test-submission.js";
 
 type Shape = NonNullable<ProvideOptions["script"]>;
 
@@ -19,31 +24,101 @@ interface ScriptFacts extends SizeFacts {
   readonly skip: readonly string[];
 }
 
-export function sizeScriptJobs(setup: Setup, shape: Shape, facts: ScriptFacts): JobSize {
-  const { nWorkers, cluster } = setup;
-  const { callLimitMs, jobLimitMs } = timesOf(setup, shape, facts);
-  const memory = memoryOf(setup, shape, facts);
-  const options = {
-    ...{ nWorkers, processes: 1, cores: setup.coresPerWorker ?? 1 },
+interface ScriptJobs {
+  readonly setup: Setup;
+  readonly shape: Shape;
+  readonly facts: ScriptFacts;
+}
+
+/** What acme may add to the script's own request. */
+interface Extras {
+  readonly time: boolean;
+  readonly memory: boolean;
+}
+
+/** In order of preference. Without the memory a call may be killed; without the time it only needs its own job. */
+const allExtras: readonly Extras[] = [
+  { time: true, memory: true },
+  { time: false, memory: true },
+  { time: true, memory: false },
+];
+
+/** Returns what the script itself asks for. */
+export function scriptRequest(setup: Setup, shape: Shape, skip: readonly string[]) {
+  const memoryMib = isSkipped("--mem", setup.cluster.jobDirectivesSkip ?? skip)
+    ? undefined
+    : setup.call?.memoryMib;
+  return {
+    ...{ processes: 1, cores: setup.coresPerWorker ?? 1 },
     // Only SLURM limits the memory. A nanny would kill the script before it reaches its limit.
     memory: false as const,
+    jobDirectivesSkip: [...skip, "-n", "-N", "--cpus-per-task"],
+    jobExtraDirectives: [
+      ...(setup.cluster.jobExtraDirectives ?? []),
+      ...(memoryMib === undefined ? [] : [memoryDirective(memoryMib, shape)]),
+    ],
+  } satisfies JobQueueOptions;
+}
+
+/**
+ * Returns the size with the most extras that SLURM treats like the script's own request. The limits that we
+ * can read do not show a submit plugin's rules, or which nodes a job may use.
+ *
+ * @param known - SLURM's answer to {@link scriptRequest}, if it has been asked
+ */
+export async function fitScriptJobs(
+  jobs: ScriptJobs,
+  test: SubmissionTest,
+  known?: TestAnswer,
+): Promise<JobSize> {
+  const plain = sizeScriptJobs(jobs, { time: false, memory: false });
+  const sizes = allExtras.map((extras) => sizeScriptJobs(jobs, extras));
+  const [full = plain] = sizes;
+  if (isDeepStrictEqual(full.options, plain.options)) return full;
+  const { partition } = known ?? (await test(plain.options));
+  if (partition === undefined) return full;
+  const tried = [plain];
+  for (const size of sizes) {
+    if (tried.some(({ options }) => isDeepStrictEqual(options, size.options))) continue;
+    tried.push(size);
+    const answer = await test(size.options);
+    // A busy controller says nothing about the job.
+    if (answer.partition === partition || answer.failure?.transient) return size;
+  }
+  return plain;
+}
+
+function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): JobSize {
+  const { nWorkers, cluster } = setup;
+  const { callLimitMs, jobLimitMs: longestMs } = timesOf(setup, shape, facts);
+  const jobLimitMs = extras.time ? longestMs : callLimitMs;
+  const asked = scriptRequest(setup, shape, facts.skip);
+  const memory = extras.memory ? addedMemory(setup, shape, facts) : undefined;
+  const own = cluster.jobExtraDirectives ?? [];
+  const ofMemory = memory ? [memory.directive] : asked.jobExtraDirectives.slice(own.length);
+  // One call's OOM must not kill the worker, and a coordinator beside it. Releases without `OOMKillStep`
+  // reject this option.
+  const guardsOom = facts.endsJobsOnOom && !own.some((line) => line.includes("--oom-kill-step"));
+  const options = {
+    ...{ ...asked, nWorkers },
     ...(jobLimitMs > callLimitMs && { walltime: jobLimitMs / 1_000 }),
-    jobDirectivesSkip: [...facts.skip, "-n", "-N", "--cpus-per-task"],
-    jobExtraDirectives: [...(cluster.jobExtraDirectives ?? []), ...memory.directives],
+    jobExtraDirectives: [...(guardsOom ? ["--oom-kill-step=0"] : []), ...own, ...ofMemory],
     jobScriptPrologue: [
       exportScriptJob(callLimitMs, jobLimitMs),
-      ...memory.prologue,
+      ...(memory ? [memory.prologue] : []),
+      // `srun` would inherit the 0, and the other tasks of a step would wait for the killed one.
+      ...(guardsOom ? ["export SLURM_OOM_KILL_STEP=1"] : []),
       ...[cluster.jobScriptPrologue ?? facts.prologue].flat(),
     ],
   };
   const isLimited = Number.isFinite(jobLimitMs);
   const sizes = [
-    ...memory.directives,
+    ...ofMemory,
     ...(isLimited ? [`--time=${formatWalltime(jobLimitMs / 1_000)}`] : []),
   ];
   const lacksTime = isLimited && jobLimitMs === callLimitMs && !shape.isJobPerCall;
   const text =
-    `${counted(nWorkers, "job")} in ${facts.partition.name}` +
+    `${counted(nWorkers, "job")}${whereText(facts)}` +
     (sizes.length > 0 ? ` with ${sizes.join(" ")}` : "") +
     (lacksTime ? "; no more time is allowed there, so calls cannot share jobs" : "");
   return { options, text, warnings: [] };
@@ -69,22 +144,49 @@ function timesOf(
   return { callLimitMs, jobLimitMs: Math.min(callLimitMs + siteLimits.scriptExtraMs, maxTimeMs) };
 }
 
-/** Requests nothing if a directive such as `--mem=0` decides, or if the site's default is not known. */
-function memoryOf(setup: Setup, { cpusPerNode, hasMemoryPerCpu }: Shape, facts: SizeFacts) {
+const memoryDirective = (memoryMib: number, { hasMemoryPerCpu, cpusPerNode }: Shape): string =>
+  hasMemoryPerCpu ? `--mem-per-cpu=${Math.floor(memoryMib / cpusPerNode)}M` : `--mem=${memoryMib}M`;
+
+/**
+ * Returns the request that includes memory for acme's processes. Undefined if nothing can be added: if a
+ * directive such as `--mem=0` or `--mem-per-gpu` decides, if the site's default is not known, or at a limit.
+ */
+function addedMemory(setup: Setup, shape: Shape, facts: SizeFacts) {
+  const { cpusPerNode } = shape;
+  const { call, cluster } = setup;
+  const directives = cluster.jobExtraDirectives ?? [];
+  if (facts.skipsMemory || (!call && lastMemoryOption(directives))) return undefined;
+  const isPerNode = call !== undefined && !shape.hasMemoryPerCpu;
+  if (!isPerNode && isSizedBySlurm(directives, facts)) return undefined;
   const { defMemPerCpuMib, defMemPerNodeMib } = facts.partition;
-  const memoryMib = setup.call?.memoryMib ?? (defMemPerCpuMib && defMemPerCpuMib * cpusPerNode);
+  const memoryMib = call?.memoryMib ?? (defMemPerCpuMib && defMemPerCpuMib * cpusPerNode);
+  // The job must still fit the smallest whole node that the script fits.
+  const room = facts.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
   const ownMib = mapLimits.workerBytes / mib + (setup.coordinatorMib ?? 0);
-  const { jobMib } = withCoordinator({ memoryMib, cores: cpusPerNode }, ownMib, facts);
-  const isDirected = !setup.call && lastMemoryOption(setup.cluster.jobExtraDirectives ?? []);
-  if (jobMib === null || isDirected || facts.skipsMemory) return { directives: [], prologue: [] };
-  const [option, variable, parts] =
-    hasMemoryPerCpu && memoryMib !== null
-      ? ["--mem-per-cpu", "SLURM_MEM_PER_CPU", cpusPerNode]
-      : ["--mem", "SLURM_MEM_PER_NODE", 1];
+  const wantedMib = Math.min(ownMib, ...room.filter((left) => left >= 0));
+  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores: cpusPerNode }, wantedMib, facts);
+  if (jobMib === null || addedMib === 0) return undefined;
+  const hasMemoryPerCpu = shape.hasMemoryPerCpu && memoryMib !== null;
+  const [variable, parts] = hasMemoryPerCpu
+    ? ["SLURM_MEM_PER_CPU", cpusPerNode]
+    : ["SLURM_MEM_PER_NODE", 1];
   const callMib = Math.floor((memoryMib ?? defMemPerNodeMib ?? jobMib) / parts);
   return {
-    directives: [`${option}=${Math.floor(jobMib / parts)}M`],
+    directive: memoryDirective(jobMib, { ...shape, hasMemoryPerCpu }),
     // Scripts size heaps and `srun` sizes steps by this variable, so it must not include acme's share.
-    prologue: [`[ -z "$${variable}" ] || export ${variable}=${callMib}`],
+    prologue: `[ -z "$${variable}" ] || export ${variable}=${callMib}`,
   };
+}
+
+/**
+ * Whether SLURM works out a job's CPUs or default memory from its nodes or GPUs. It would multiply an
+ * addition per CPU by a number that we do not know, and a memory option would replace `DefMemPerGPU`.
+ */
+function isSizedBySlurm(directives: readonly string[], facts: SizeFacts): boolean {
+  const hasGpus = directedGpus(directives) ?? lastValue(directives, ["--gpus-per-socket"]);
+  return (
+    facts.wholeNodes.length > 0 ||
+    lastValue(directives, ["--cpus-per-gpu", "--ntasks-per-gpu", "--mincpus"]) !== undefined ||
+    Boolean(hasGpus && facts.hasGpuDefaults)
+  );
 }

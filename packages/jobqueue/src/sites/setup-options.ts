@@ -19,7 +19,7 @@ export interface SetupOptions
   extends Omit<JobQueueOptions, "cores" | "memory" | "processes" | "queue"> {
   /** Number of workers to start. */
   nWorkers?: number | undefined;
-  /** Partition to submit to; `"auto"` picks the smallest that fits. Default: SLURM's default partition. */
+  /** Partition to submit to; `"auto"` picks the smallest that fits. Default: SLURM or the site chooses. */
   partition?: string | undefined;
   /** Memory per worker, such as `"8 GB"`; `"auto"` derives it from the partition. */
   memPerWorker?: string | number | undefined;

@@ -15,6 +15,7 @@ import { loadConfig } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
 import { counted } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
 import { SLURMCluster } from "../batch-clusters.js";
 import { lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
@@ -22,8 +23,7 @@ import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../
 import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
-import { choosePartition } from "./choose-partition.js";
-import { type SizeFacts, sizeJobs } from "./job-size.js";
+import { type SizeFacts, sizeJobs, workerRequest } from "./job-size.js";
 import {
   accountingLimitsOf,
   clusterSettings,
@@ -31,12 +31,13 @@ import {
   listPartitions,
   wholeNodesOf,
 } from "./list-partitions.js";
-import { parseMemory } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
-import { sizeScriptJobs } from "./script-jobs.js";
+import { placeJobs } from "./place-jobs.js";
+import { fitScriptJobs, scriptRequest } from "./script-jobs.js";
 import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
-import { optionsOfPlace, plainSite, type Site } from "./site.js";
+import { optionsOfPlace, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
+import { type SubmissionTest, testSubmission } from "./test-submission.js";
 
 /** @throws the errors listed at {@link defineSite} */
 export async function setUpSite(options: SetupOptions, site: Site): Promise<Client> {
@@ -138,28 +139,33 @@ async function startOn(
   commands: Commands,
   { setup, site, line }: WorkersStart,
 ): Promise<SLURMCluster> {
-  const partition = choosePartition(partitions, {
-    wanted: setup.partition ?? defaultOf(partitions),
-    needMib: setup.estimateMib ?? parseMemory(setup.memPerWorker),
-    excluded: site.excludedPartitions ?? plainSite.excludedPartitions,
-    sizeInName: site.sizeInName ?? null,
-    cushionMib: setup.cushionMib,
+  const configured = configuredJob("slurm", loadConfig());
+  const { script } = setup;
+  const test: SubmissionTest = (options) =>
+    testSubmission({ ...setup.cluster, ...options }, commands);
+  const asked = script ? scriptRequest(setup, script, configured.skip) : workerRequest(setup);
+  const { partition, queue, isGuess, answer, warning } = await placeJobs(setup, site, {
+    partitions,
+    listAll: async () => (await listPartitions(commands, true)) ?? [],
+    configured: configured.queue,
+    test: () => test(asked),
   });
-  const facts = await sizeFacts(setup, partition, commands);
-  const { options, text, warnings } = setup.script
-    ? sizeScriptJobs(setup, setup.script, {
-        ...facts,
-        ...configuredJob("slurm", loadConfig()),
-        partitions,
-      })
+  const place = definedOnly({ queue });
+  const facts = { ...(await sizeFacts(setup, partition, commands)), isGuess };
+  const { options, text, warnings } = script
+    ? await fitScriptJobs(
+        { setup, shape: script, facts: { ...facts, ...configured, partitions } },
+        (options) => test({ ...options, ...place }),
+        answer,
+      )
     : sizeJobs(setup, { ...facts, memFromQos: site.memFromQos });
-  for (const warning of warnings) line.say(`warning: ${warning}`);
+  for (const one of [warning ?? [], warnings].flat()) line.say(`warning: ${one}`);
   if (!setup.asksForNone) line.say(`asking for ${text}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
     ...options,
-    queue: partition.name,
+    ...place,
     nWorkers: setup.asksForNone ? undefined : options.nWorkers,
     // `startWorkers` prints the log through the status line instead.
     logLevel: "silent",
@@ -185,6 +191,7 @@ async function sizeFacts(
   const settings = await clusterSettings(commands);
   return {
     ...(await limitsOf(partition, commands)),
+    hasGpuDefaults: partition.hasGpuDefaults || /PerGPU/i.test(settings.get("JobDefaults") ?? ""),
     clusterMemPerCpuMib: Number(settings.get("MaxMemPerCPU")) || null,
     accounting: await accountingLimitsOf(charge, settings, commands),
     wholeNodes: setup.demand ? await wholeNodesOf(partition, directives, settings, commands) : [],
@@ -192,9 +199,6 @@ async function sizeFacts(
     endsJobsOnOom: /OOMKillStep/i.test(settings.get("TaskPluginParam") ?? ""),
   };
 }
-
-const defaultOf = (partitions: readonly Partition[]): string =>
-  partitions.find(({ isDefault }) => isDefault)?.name ?? "auto";
 
 /** Connects a client that closes the cluster with it, and makes it the default for maps. */
 async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine): Promise<Client> {

@@ -1,0 +1,75 @@
+// Decides which partition sizes a setup's jobs, and whether their script names it. Submit plugins and
+// reservations choose a partition only for jobs that name none, and some sites refuse those that do. So
+// acme names one by itself only if the jobs could not run otherwise.
+import { lastValue } from "../drivers/sbatch-options.js";
+import { choosePartition } from "./choose-partition.js";
+import { parseMemory } from "./memory-request.js";
+import type { Partition } from "./partitions.js";
+import type { Setup } from "./setup-options.js";
+import { plainSite, type Site } from "./site.js";
+import type { TestAnswer } from "./test-submission.js";
+
+export interface Placement {
+  /** The partition whose limits and defaults size the jobs. */
+  readonly partition: Partition;
+  /** The partition that acme writes into the job script. Undefined if it leaves the choice to others. */
+  readonly queue?: string | undefined;
+  /** True if SLURM did not say where the jobs go, so that messages must not claim to know. */
+  readonly isGuess?: boolean;
+  /** SLURM's answer, if it was asked about the jobs as they are now placed. */
+  readonly answer?: TestAnswer;
+  readonly warning?: string;
+}
+
+export interface PlaceFacts {
+  /** The partitions that `sinfo` shows. */
+  readonly partitions: readonly Partition[];
+  /** Lists the hidden partitions too. */
+  listAll(): Promise<readonly Partition[]>;
+  /** The `queue` of the configuration. */
+  readonly configured: string | null;
+  /** Tests a job that asks only for what the user has specified. */
+  test(): Promise<TestAnswer>;
+}
+
+/** @throws JobOptionError if the named partition is not available, or none is suitable */
+export async function placeJobs(setup: Setup, site: Site, facts: PlaceFacts): Promise<Placement> {
+  const { partitions } = facts;
+  const excluded = site.excludedPartitions ?? plainSite.excludedPartitions;
+  const choose = (wanted: string) =>
+    choosePartition(partitions, {
+      wanted,
+      needMib: setup.estimateMib ?? parseMemory(setup.memPerWorker),
+      excluded,
+      sizeInName: site.sizeInName ?? null,
+      cushionMib: setup.cushionMib,
+    });
+  const named = (partition: Partition) => ({ partition, queue: partition.name });
+  if (setup.partition !== null) return named(choose(setup.partition));
+
+  const find = async (list: string | null | undefined) => {
+    const isListed = ({ name }: Partition) => list?.split(",").includes(name);
+    return list ? (partitions.find(isListed) ?? (await facts.listAll()).find(isListed)) : undefined;
+  };
+  const usual = partitions.find(({ isDefault }) => isDefault);
+  const fallback = () => choose(usual?.name ?? "auto");
+  const directed = lastValue(setup.cluster.jobExtraDirectives ?? [], ["--partition", "-p"]);
+  const given = directed ?? setup.cluster.queue ?? facts.configured;
+  const ofUser = await find(given);
+  // One configuration file may serve several clusters.
+  if (given !== null && directed === undefined && ofUser === undefined)
+    return { ...named(fallback()), warning: `the configured queue ${given} does not exist here` };
+
+  const answer = await facts.test();
+  const reported = await find(answer.partition);
+  if (reported !== undefined) {
+    const isExcluded = given === null && excluded.includes(reported.name);
+    return isExcluded ? named(choose("auto")) : { partition: reported, answer };
+  }
+  if (given === null && usual === undefined && mayLackPartition(answer)) return named(fallback());
+  return { partition: ofUser ?? fallback(), isGuess: ofUser === undefined, answer };
+}
+
+/** A site that refuses the job for another reason may still choose partitions. Without an answer, few do. */
+const mayLackPartition = ({ failure }: TestAnswer): boolean =>
+  failure !== undefined && (failure.timedOut || /partition|queue/i.test(failure.stderr));

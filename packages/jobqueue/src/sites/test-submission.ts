@@ -1,0 +1,53 @@
+// Asks SLURM with `sbatch --test-only` where it would put a job. That runs the site's submit plugins, and
+// queues nothing.
+import { loadConfig } from "@acme/config";
+import type { JobQueueOptions } from "../cluster-options.js";
+import type { Command } from "../drivers/driver.js";
+import { slurm } from "../drivers/slurm.js";
+import { withoutStartConditions } from "../drivers/start-conditions.js";
+import { CommandError } from "../errors.js";
+import { resolveJob } from "../options/resolve-job.js";
+import type { Commands } from "../shell/commands.js";
+import { siteLimits } from "./limits.js";
+
+export interface TestAnswer {
+  /** The partition that the job would run in. Undefined if SLURM names none. */
+  readonly partition?: string | undefined;
+  /** Why the test failed. Undefined if SLURM would accept the job. */
+  readonly failure?: CommandError | undefined;
+}
+
+export type SubmissionTest = (options: JobQueueOptions) => Promise<TestAnswer>;
+
+/** @throws JobOptionError */
+export async function testSubmission(
+  options: JobQueueOptions,
+  commands: Commands,
+): Promise<TestAnswer> {
+  // The job never runs, so its paths do not matter.
+  const paths = { nodePath: "", logDirectory: "", homeDir: "" };
+  const asked = resolveJob(options, { system: "slurm", config: loadConfig(), ...paths });
+  // SLURM may have forgotten the job that a dependency names.
+  const directives = withoutStartConditions("slurm", asked.directives);
+  const job = { ...asked, directives, logDirectory: null };
+  const driver = slurm.forSite?.(job) ?? slurm;
+  const script = driver.script(job, { tag: "acme-test", workerCommand: "true" });
+  try {
+    const said = await commands.run(asTest(driver.submit(script, 1, job)), siteLimits.testAnswerMs);
+    return { partition: /\bJob \d+ to start at .* in partition (\S+)/.exec(said)?.[1] };
+  } catch (failure) {
+    if (failure instanceof CommandError) return { failure };
+    throw failure;
+  }
+}
+
+/** Follows a site's refusals as a real submission does, but leaves the warnings to that. */
+const asTest = (command: Command): Command => ({
+  ...command,
+  argv: [...command.argv, "--test-only"],
+  answersOnStderr: true,
+  onRefusal: (complaint) => {
+    const { instead } = command.onRefusal?.(complaint) ?? {};
+    return { instead: instead && asTest(instead) };
+  },
+});
