@@ -14,7 +14,7 @@ set -e
 hostname > began${index}
 while ls | grep -qx hold${index}; do sleep 0.5; done
 if ls | grep -qx fail${index}; then exit 1; fi
-sed -n ${index}p numbers > part${index}`,
+sed -n "${index}"p numbers > part${index}`,
   "step.sh": `${header}\ncat part* > $1`,
 };
 

@@ -64,7 +64,8 @@ describe.concurrent.for(commands)("a pipeline with %s", (command) => {
     await one.nodeOf(2);
     const [second = ""] = await one.folder.run(`${command} --parsable --array=3 array.sh`);
     await one.folder.run("rm hold2 began1");
-    await farm.jobsReach(second, ["COMPLETED"], 300_000);
+    const [ended] = await farm.jobsReach(second, ["COMPLETED", "FAILED"], 300_000);
+    expect(ended?.state).toBe("COMPLETED");
     expect((await one.merged()).join()).toMatch(/^afterany.*afternotok[^,]*$/);
     expect(await one.folder.run("ls began* part*"), first).toEqual([
       "began2",
