@@ -32,6 +32,9 @@ test.each([
   ],
   ["job.sh", "SLURM_ARRAY_TASK_ID=$SLURM_ARRAY_TASK_ID ./fit", /reads SLURM_ARRAY_TASK_ID/],
   ["job.sh", "fit --of $SLURM_ARRAY_TASK_COUNT", /reads SLURM_ARRAY_TASK_COUNT, which is not set/],
+  ["job.sh", "echo $SLURM_ARRAY_TASK_MAX", /reads SLURM_ARRAY_TASK_MAX/],
+  ["job.sh", "fit $((1 + SLURM_ARRAY_TASK_ID))", /reads SLURM_ARRAY_TASK_ID/],
+  ["job.sh", "fit $" + "{1:-a} $SLURM_ARRAY_TASK_ID", /reads SLURM_ARRAY_TASK_ID/],
   ["job.sh", "Rscript inner.R", /^inner.R reads SGE_TASK_ID/],
   ["job.py", "i = int(os.environ.get('PBS_ARRAY_INDEX', 0))", /reads PBS_ARRAY_INDEX/],
   ["job.sh", "mkdir /scratch/$SLURM_JOB_ID", /reads SLURM_JOB_ID, but calls share jobs/],
@@ -68,6 +71,14 @@ test("no warning for an index that the user provides", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
   expect(ofScript("job.sh", text, { local: true })).toEqual([]);
   expect(ofScript("job.sh", text)).toHaveLength(1);
+});
+
+test("each variable that is not set gets a warning, also if another is set", () => {
+  const text = "echo $SLURM_ARRAY_TASK_ID $SLURM_ARRAY_TASK_COUNT $SLURM_ARRAY_TASK_MIN";
+  expect(ofScript("job.sh", text, { env: { SLURM_ARRAY_TASK_ID: "{0}" } })).toEqual([
+    expect.stringContaining("reads SLURM_ARRAY_TASK_COUNT"),
+    expect.stringContaining("reads SLURM_ARRAY_TASK_MIN"),
+  ]);
 });
 
 test("functions and command lines are searched too", () => {

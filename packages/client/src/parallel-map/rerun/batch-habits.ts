@@ -20,6 +20,7 @@ const arrayVariables = [
     (name) => `SLURM_ARRAY_${name}`,
   ),
   ...["SGE_TASK_FIRST", "SGE_TASK_LAST", "SGE_TASK_STEPSIZE", "LSB_JOBINDEX_END"],
+  ...["LSB_JOBINDEX_STEP", "PBS_ARRAY_ID", "MOAB_JOBARRAYRANGE", "OAR_ARRAY_ID", "OAR_ARRAYID"],
 ];
 const jobVariables = [
   ...["SLURM_JOB_ID", "SLURM_JOBID", "SLURM_TMPDIR", "PBS_JOBID", "JOB_ID", "LSB_JOBID"],
@@ -32,7 +33,7 @@ const commentLine = /^\s*(?:#|\/\/|%|\*)/;
 /** Nearly every job script prints its job's id, which does no harm. */
 const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*(?:>&2\s*)?$/;
 /** Matches `${1:-$SLURM_ARRAY_TASK_ID}`, where the variable is only a fallback for an argument. */
-const fallback = /\$\{\d:?-/;
+const fallback = /\$\{\d:?-[^}]*/g;
 
 interface CodeText {
   /** The name used in messages. */
@@ -50,21 +51,23 @@ export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles)
   const given = spec?.env.map(([name]) => name) ?? [];
   // With these options, calls inherit the index of the user's own array job.
   const inherited = options.local || options.allocation ? Object.keys(process.env) : [];
-  const index = firstUse(texts, indexVariables, [...given, ...inherited], fallback);
-  const ofArray = firstUse(texts, arrayVariables, [...given, ...inherited], printingLine);
+  const isProgram = spec !== undefined;
+  const set = [...given, ...inherited];
+  const indices = findUses(texts, indexVariables, set, fallback);
+  // What a program prints is its result.
+  const ofArray = findUses(texts, arrayVariables, set, isProgram ? fallback : printingLine);
   const getsTaskId = [...(spec?.args ?? []), ...(spec?.env.map(([, value]) => value) ?? [])]
     .flat()
     .some((part) => typeof part !== "string" && part.fields[0] === "taskId");
   const job =
     inputs.count > 1 && !getsTaskId
-      ? firstUse(texts, jobVariables, given, printingLine)
+      ? findUses(texts, jobVariables, given, printingLine)[0]
       : undefined;
-  const isProgram = spec !== undefined;
   return [
-    ...(index ? [indexWarning(index, isProgram, options.advice)] : []),
-    ...(ofArray
-      ? [`${ofArray.name} reads ${ofArray.variable}, which is not set for the calls of a map`]
-      : []),
+    ...indices.map((use) => indexWarning(use, isProgram, options.advice)),
+    ...ofArray.map(
+      ({ name, variable }) => `${name} reads ${variable}, which is not set for the calls of a map`,
+    ),
     ...(job ? [jobWarning(job, isProgram)] : []),
     ...(isProgram ? directiveWarnings(texts, options.advice) : []),
   ];
@@ -97,24 +100,31 @@ interface Use {
   readonly variable: string;
 }
 
-/** Finds the first of `variables` that the code reads, but that is set neither by the code nor by the user. */
-function firstUse(
+/**
+ * Finds those of `variables` that the code reads, but that are set neither by the code nor by the user.
+ *
+ * @param harmless - matches the parts of a line that do not count
+ */
+function findUses(
   texts: readonly CodeText[],
   variables: readonly string[],
   given: readonly string[],
-  harmless?: RegExp,
-): Use | undefined {
-  for (const variable of variables.filter((one) => !given.includes(one))) {
+  harmless: RegExp,
+): Use[] {
+  return variables.flatMap((variable) => {
     const mentioning = texts.filter(({ text }) => text.includes(variable));
-    const assignment = new RegExp(`(?:^|[\\s;(])${variable}=(?!["']?\\$\\{?${variable})`, "m");
-    if (mentioning.some(({ text }) => assignment.test(text))) continue;
-    const reading = new RegExp(`(?:\\$\\{?|["'{]|\\benv\\.|[{,] *)${variable}\\b`);
+    const assignment = new RegExp(`(?:^|[\\s;(])${variable}=(?!=|["']?\\$\\{?${variable})`, "m");
+    if (given.includes(variable) || mentioning.some(({ text }) => assignment.test(text))) return [];
+    // The shell's arithmetic and printenv need no dollar sign.
+    const before = String.raw`\$\{?|["'{]|\benv\.|[{,] *|\(\(.*\b|\$\{\w+\[|\bprintenv +`;
+    const reading = new RegExp(`(?:${before})${variable}\\b`);
     const reads = (line: string) =>
-      reading.test(line) && !commentLine.test(line) && !harmless?.test(line);
+      line.includes(variable) &&
+      !commentLine.test(line) &&
+      reading.test(line.replace(harmless, ""));
     const found = mentioning.find(({ text }) => text.split("\n").some(reads));
-    if (found !== undefined) return { name: found.name, variable };
-  }
-  return undefined;
+    return found === undefined ? [] : { name: found.name, variable };
+  });
 }
 
 function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Reader): string {
