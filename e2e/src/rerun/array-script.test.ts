@@ -1,5 +1,5 @@
 // Repeats `acme sbatch --local` after edits of the range, the script, its list and the files that it globs.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -115,4 +115,20 @@ itInSoak("lists only real paths in a dry run", async () => {
   );
   for (const name of ["list", "in2", "unit"]) write(name, "");
   expect(await submit("--dry-run")).toContain("paths in the script: list, unit, in{index}\n");
+});
+
+itInSoak("keeps the logs of failed attempts, and does not take them for new inputs", async () => {
+  const { acme, script, submit } = project(
+    "ls logs > /dev/null; echo tried >> tries; wc -l < tries\n[ $(wc -l < tries) -gt 3 ] && echo ok",
+  );
+  mkdirSync(join(acme.cwd, "logs"));
+  script("--array=1-2%1 -o logs/%A_%a.out");
+  const made = [await submit("-a1"), await submit("-a1"), await submit("-a1"), await submit()];
+  expect([...made, await submit()]).toEqual(["", "", "", "ok,ok", ""]);
+  const names = readdirSync(join(acme.cwd, "logs")).sort();
+  expect(names.map((name) => name.replace(/^\d+/, "A"))).toEqual([
+    ...["A.1_1.out.old", "A.2_1.out.old", "A.3_1.out.old"],
+    ...["A_1.out", "A_2.out"],
+  ]);
+  expect(acme.lines(`logs/${names[1]}`)).toEqual(["2"]);
 });

@@ -76,8 +76,11 @@ export async function expectSameAsSbatch(
     const earlier = words.includes("EARLIER")
       ? await farm.sbatch("sleep 8; echo ready > prepared", `--chdir=${cwd}`, "--output=/dev/null")
       : "";
-    const env = { ...farm.env, "BASH_FUNC_module%%": '() { echo "module $*"; }' };
-    const all = [...first, "--wait", ...words.replace("EARLIER", earlier).split(" ")];
+    const given = words.replace("EARLIER", earlier).split(" ");
+    const isVariable = (word: string) => word.startsWith("SBATCH_");
+    const variables = Object.fromEntries(given.filter(isVariable).map((word) => word.split("=")));
+    const env = { ...farm.env, ...variables, "BASH_FUNC_module%%": '() { echo "module $*"; }' };
+    const all = [...first, "--wait", ...given.filter((word) => !isVariable(word))];
     const { exitCode, stderr } = await execa(file, all, { cwd, env, reject: false });
     expect(exitCode, `${cwd}: ${stderr}`).toBe(name === "failure" ? 1 : 0);
     return contentsOf(cwd);

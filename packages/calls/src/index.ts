@@ -19,6 +19,7 @@ export {
   readDeclared,
   tinyglobby,
 } from "./command/declared-files.js";
+export { noteScriptKill } from "./command/kill-notes.js";
 export { guardProgram, isGroupThere } from "./command/process-group.js";
 export {
   type CommandOutput,

@@ -93,6 +93,14 @@ export const batchScriptLimits = Object.freeze({
   jobEndMs: 60_000,
   /** The time that a script gets to set its trap before the signal of `--signal` is sent. */
   trapMs: 2_000,
+  /** A call's time is counted in ticks. One that is this late means that the job was suspended. */
+  tickMs: 1_000,
+  lateTickMs: 2_000,
+  /** Timeout for a query to SLURM, and the delay after a failed one when a call's time seems to be up. */
+  queryMs: 10_000,
+  queryRetryMs: 30_000,
+  /** How often a call with `--signal` checks whether its job's time limit has been lowered. */
+  warningPollMs: 10 * 60_000,
   /** How often the script's logs are copied to the call's log, and how much at a time. */
   copyMs: 2_000,
   copiedBytes: 256 * 2 ** 10,

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { parseArray, parseMib, parseMinutes } from "./directive-values.js";
 import { readHeader, takeVariables } from "./directives.js";
 import { refuseDirectives, slurmOptions } from "./resources.js";
-import { hidingCommand } from "./script-habits.js";
+import { hidingCommand, jobHabitWarnings } from "./script-habits.js";
 
 const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh").directives;
 
@@ -23,7 +23,6 @@ it.each([
   ["--time = 5", "job.sh, line 2: 5 is not an option"],
   ["--me=5", "ambiguous"],
   ["-J 'open", "not closed"],
-  ["--parsable", "--then"],
   ["-d aftercorr:5", "use afterok"],
   ["hetjob", "use sbatch itself"],
 ])("refuses %s", (line, message) => {
@@ -57,4 +56,30 @@ it("finds a last command that hides failures", () => {
     undefined,
     undefined,
   ]);
+});
+
+it("takes switches from variables as sbatch does, and leaves the variables set", () => {
+  const directives = read("--overcommit");
+  const env = {
+    SBATCH_EXCLUSIVE: "",
+    SBATCH_OVERCOMMIT: "0",
+    SBATCH_REQUEUE: "yes",
+    SBATCH_QOS: "",
+  };
+  takeVariables(Object.freeze(env), directives);
+  expect(Object.fromEntries(directives)).toEqual({ exclusive: "", requeue: "" });
+});
+
+it.each([
+  ["-a 1", "scontrol show job $SLURM_JOB_ID | awk -F= '/Command=/{print $2}'", "own path"],
+  ["-a 1", 'squeue -h -j $SLURM_JOB_ID -o "%o"', "own path"],
+  ["-a 1", "scontrol show job $SLURM_JOB_ID", undefined],
+  ["-a 1 --signal=USR1@90", "import lightning.pytorch as pl", "unset SLURM_ARRAY_JOB_ID"],
+  ["-a 1 --signal=USR1@90", "unset SLURM_ARRAY_JOB_ID\nimport pytorch_lightning", undefined],
+  ["--signal=USR1@90", "import pytorch_lightning", undefined],
+  ["-a 1", "import pytorch_lightning", undefined],
+  ["-a 1", 'call(["scontrol", "requeue", os.getenv("SLURM_ARRAY_JOB_ID")])', "requeues"],
+])("warns about what a script asks of SLURM: %s %j", (line, code, warning) => {
+  const expected = warning === undefined ? [] : [expect.stringContaining(warning)];
+  expect(jobHabitWarnings(code, read(line))).toEqual(expected);
 });

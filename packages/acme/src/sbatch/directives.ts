@@ -139,20 +139,35 @@ export function directiveText(name: string, value: string): string {
 
 const variableNames = new Map([
   ["SBATCH_ARRAY_INX", "array"],
+  ["SBATCH_BURST_BUFFER", "bb"],
+  ["SBATCH_CPU_FREQ_REQ", "cpu-freq"],
   ["SBATCH_MEM_PER_NODE", "mem"],
+  ["SBATCH_REQ_SWITCH", "switches"],
+  ["SBATCH_SEGMENT_SIZE", "segment"],
   ["SBATCH_TIMELIMIT", "time"],
 ]);
 
-/** Moves `SBATCH_*` variables into the directives. Left in place, they would override those of our jobs. */
-export function takeVariables(env: NodeJS.ProcessEnv, into: Directives): void {
+/** The switches that have a variable. Those of the second list may also have a value. */
+const variableSwitches = wordsOf(`
+  consolidate-segments ignore-pbs no-requeue overcommit requeue spread-job spread-segments use-min-nodes wait`);
+const variableSwitchesWithValue = ["exclusive", "get-user-env", "no-kill"];
+
+/** Adds the options of `SBATCH_*` variables to the directives. Our own sbatch commands do not see the variables. */
+export function takeVariables(env: Readonly<NodeJS.ProcessEnv>, into: Directives): void {
   for (const [variable, value] of Object.entries(env)) {
-    if (!variable.startsWith("SBATCH_") || !value) continue;
+    if (!variable.startsWith("SBATCH_") || value === undefined) continue;
     const name =
       variableNames.get(variable) ??
       variable.slice("SBATCH_".length).toLowerCase().replaceAll("_", "-");
     const takesValue = options.some((one) => one.name === name && one.takesValue);
-    if (!takesValue && !["wait", "requeue", "no-requeue"].includes(name)) continue;
-    setDirective(into, name, takesValue ? value : "");
-    delete env[variable];
+    if (takesValue ? value !== "" : variableSwitchesWithValue.includes(name)) {
+      setDirective(into, name, value);
+    } else if (variableSwitches.includes(name)) {
+      // sbatch turns a switch off for any other value.
+      if (/^(?:yes|0*[1-9]\d*|)$/i.test(value)) setDirective(into, name, "");
+      else into.delete(name);
+    }
   }
+  const [count] = into.get("switches")?.split("@") ?? [];
+  if (count && env.SBATCH_WAIT4SWITCH) into.set("switches", `${count}@${env.SBATCH_WAIT4SWITCH}`);
 }

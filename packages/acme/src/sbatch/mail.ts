@@ -9,6 +9,9 @@ const wants = (directives: Directives, types: RegExp): boolean =>
     .split(",")
     .some((type) => type === "ALL" || types.test(type));
 
+/** The script's `SBATCH_*` variables would give the empty job its GPUs or its array. */
+const unsetVariables = String.raw`unset $(env | sed -n 's/^\(SBATCH_[A-Z0-9_]*\)=.*/\1/p')`;
+
 /** Returns a shell command that submits the empty job. */
 function mailJob(directives: Directives, jobName: string, ...own: string[]): string {
   const submit = (names: readonly string[]) => {
@@ -20,7 +23,8 @@ function mailJob(directives: Directives, jobName: string, ...own: string[]): str
   };
   const anywhere = ["mail-user", "account", "clusters"];
   // The run's partition may refuse a job without GPUs.
-  return `${submit([...anywhere, "partition", "qos", "reservation", "constraint"])} || ${submit(anywhere)}`;
+  const there = [...anywhere, "partition", "qos", "reservation", "constraint"];
+  return `(${unsetVariables}; ${submit(there)} || ${submit(anywhere)})`;
 }
 
 /** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */

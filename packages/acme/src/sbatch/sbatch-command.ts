@@ -82,7 +82,7 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
 
 class SbatchCommand {
   readonly #typed: Typed;
-  /** The environment before the script's options were taken from it. */
+  /** The environment before `optionsOf` changes it. */
   readonly #env = { ...process.env };
   readonly #flags: SbatchFlags;
   readonly #submission: Submission;

@@ -12,7 +12,7 @@ import { counted, indicesName, shellQuote, spellingFor } from "@acme/runtime/tex
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
 import { ownOptions } from "./sbatch-options.js";
-import { hidingCommand } from "./script-habits.js";
+import { hidingCommand, jobHabitWarnings } from "./script-habits.js";
 import type { Submission } from "./submission.js";
 
 export const say = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
@@ -111,6 +111,7 @@ export function firstWarnings(
         `(${files.unresolved.slice(0, 3).join(", ")}): if they are inputs that may change, declare them with --needs`,
     );
   }
+  warnings.push(...jobHabitWarnings(code, directives));
   const last = hidingCommand(text);
   if (last !== undefined) {
     warnings.push(

@@ -49,6 +49,31 @@ export function refuseArrayCommands(code: string): void {
   );
 }
 
+/** Returns warnings about code that would get a wrong answer from SLURM, or give it a wrong job. */
+export function jobHabitWarnings(code: string, directives: Directives): string[] {
+  const warnings: string[] = [];
+  const asksForScript =
+    /\bscontrol\b.*\bshow\W+job/.test(code) && /\b(?:Command|Std(?:Out|Err))\b/.test(code);
+  if (asksForScript || /\bsqueue\b.*(?:%\.?\d*o\b|(?:-O|--Format)\W*command)/i.test(code)) {
+    warnings.push(
+      "the script asks SLURM for its own path or log, but scontrol show job and squeue describe acme's " +
+        "worker (Command=(null)): write the path out, or start from $SLURM_SUBMIT_DIR",
+    );
+  }
+  // On the signal, Lightning runs `scontrol requeue` with the array's id and the index, if these are set.
+  const requeues =
+    (directives.has("signal") && /\b(?:pytorch_)?lightning\b/.test(code)) ||
+    (/\brequeue\b/.test(code) && /["']SLURM_ARRAY_JOB_ID/.test(code));
+  if (requeues && directives.has("array") && !/\bunset\b.*\bSLURM_ARRAY_JOB_ID/.test(code)) {
+    warnings.push(
+      "a program that requeues its job by SLURM_ARRAY_JOB_ID, as PyTorch Lightning does, fails to do so, " +
+        "since that names the run and not a job: add unset SLURM_ARRAY_JOB_ID to the script, so that " +
+        "it uses SLURM_JOB_ID",
+    );
+  }
+  return warnings;
+}
+
 /** Returns the last command of a shell script, if its success would hide a failure before it. */
 export function hidingCommand(text: string): string | undefined {
   const isShell = /^#!.*sh\b/.test(text);

@@ -186,13 +186,35 @@ export function describeScript(submission: Submission, choices: Choices): BatchS
     files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
     error: directives.get("error"),
-    appends: /^a/i.test(directives.get("open-mode") ?? ""),
+    appends: appendsOf(directives),
     variables: variablesOf(submission, arrayId),
     jobIdVariables: jobIdVariables.filter((name) => code.includes(name)),
     scratchVariables: scratchVariablesIn(code),
     timeLimitMs: isTimed ? minutes * 60_000 : undefined,
     warning: parseBatchSignal(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),
+  };
+}
+
+function appendsOf(directives: Directives): boolean | undefined {
+  const mode = directives.get("open-mode");
+  return mode === undefined ? undefined : /^a/i.test(mode);
+}
+
+/** Returns the variables that a job of sbatch would have, and that ours lack or change. */
+function jobVariables(directives: Directives): Record<string, string | undefined> {
+  const exported = (directives.get("export") ?? "ALL").split(",");
+  const exportsAll = exported.some((word) => word.toUpperCase() === "ALL");
+  // Our jobs are submitted without these, which would override their options.
+  const ofSbatch = Object.keys(process.env).filter(
+    (name) => name.startsWith("SBATCH_") && (exportsAll || exported.includes(name)),
+  );
+  // Workers limit the threads of numerical libraries, but sbatch does not.
+  const names = [...ofSbatch, ...threadVariables, "SLURM_OPEN_MODE"];
+  const appends = appendsOf(directives);
+  return {
+    ...Object.fromEntries(names.map((name) => [name, process.env[name]])),
+    ...(appends !== undefined && { SLURM_OPEN_MODE: appends ? "a" : "t" }),
   };
 }
 
@@ -203,8 +225,7 @@ function variablesOf({ variables, array, directives }: Submission, arrayId: numb
       ...variables,
       ...(array && { SLURM_ARRAY_JOB_ID: `${arrayId}`, ...rangeVariables(array) }),
     },
-    // Workers limit the threads of numerical libraries, but sbatch does not.
-    inJob: Object.fromEntries(threadVariables.map((name) => [name, process.env[name]])),
+    inJob: jobVariables(directives),
     locally: {
       ...(memoryMib &&
         (hasMemoryPerCpu

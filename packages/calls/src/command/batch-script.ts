@@ -2,8 +2,14 @@
 // interpreter, its environment variables and the names of its logs.
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir, userInfo } from "node:os";
-import { join } from "node:path";
-import { orElse, scriptJobVariable } from "@acme/runtime/values";
+import { join, resolve } from "node:path";
+import {
+  orElse,
+  parseScriptThreads,
+  scriptJobVariable,
+  scriptThreadsVariable,
+} from "@acme/runtime/values";
+import type { LogPlace } from "./script-logs.js";
 import type { ProgramStart } from "./start-program.js";
 import type { Template } from "./template.js";
 
@@ -54,7 +60,8 @@ export interface BatchScript extends ScriptJobShape {
   readonly output: string;
   readonly error: string | undefined;
   readonly input: string | undefined;
-  readonly appends: boolean;
+  /** Undefined without `--open-mode`, in which case the site decides. */
+  readonly appends: boolean | undefined;
   /** Variables for every call, and those that are added in a job or outside of one. Undefined unsets. */
   readonly variables: Readonly<Record<"always" | "inJob" | "locally", Environment>>;
   /** The variables with the job's id that the script reads. Outside of a job, each call gets its own value. */
@@ -94,9 +101,9 @@ export function scriptWords(script: BatchScript, args: readonly string[], own: E
 }
 
 function environmentOf(script: BatchScript, own: Environment, scratch: string): Environment {
-  const { [scriptJobVariable]: job, ...inherited } = process.env;
+  const { [scriptJobVariable]: job, [scriptThreadsVariable]: threads, ...inherited } = process.env;
   const { always, inJob, locally } = script.variables;
-  if (job) return { ...inherited, ...inJob, ...always, ...own };
+  if (job) return { ...inherited, ...inJob, ...parseScriptThreads(threads), ...always, ...own };
   const ids = script.jobIdVariables.map((name) => [name, localJobId(script, own)]);
   const folders = (script.scratchVariables ?? []).map((name) => [name, scratch]);
   return {
@@ -111,8 +118,31 @@ function environmentOf(script: BatchScript, own: Environment, scratch: string): 
 const localJobId = ({ arrayId }: BatchScript, env: Environment): string =>
   `${arrayId + Number(env.SLURM_ARRAY_TASK_ID ?? 0)}`;
 
-/** Expands a file name pattern as SLURM does for a batch step. */
-export function expandLogName(pattern: string, script: BatchScript, env: Environment): string {
+/**
+ * Returns where a call's log is. Under sbatch, a name with the job's id is new in each submission, so the
+ * log of a failed attempt survives. Here the id stays, so such a log is renamed: `slurm-123_4.out` becomes
+ * `slurm-123.1_4.out.old`, which neither `*.out` nor `slurm-123_*` matches.
+ */
+export function logPlace(
+  pattern: string,
+  script: BatchScript,
+  { folder, env }: Pick<ProgramStart, "folder" | "env">,
+): LogPlace {
+  const pathOf = (idSuffix: string) =>
+    resolve(folder, expandLogName(pattern, script, env, idSuffix));
+  const isShared = env.SLURM_ARRAY_TASK_ID && !/%\d*[ajJ]/.test(pattern.replaceAll("%%", ""));
+  const path = pathOf("");
+  const isKept = !isShared && pathOf(".1") !== path;
+  return { path, oldPath: isKept ? (attempt) => `${pathOf(`.${attempt}`)}.old` : undefined };
+}
+
+/** Expands a file name pattern as SLURM does for a batch step. `idSuffix` is added to the job's ids. */
+export function expandLogName(
+  pattern: string,
+  script: BatchScript,
+  env: Environment,
+  idSuffix = "",
+): string {
   if (pattern.includes("\\")) return pattern.replaceAll("\\", "");
   const job = (process.env[scriptJobVariable] && env.SLURM_JOB_ID) || localJobId(script, env);
   // SLURM's "no value" shows in the names of a job that is not an array.
@@ -129,9 +159,9 @@ export function expandLogName(pattern: string, script: BatchScript, env: Environ
     u: orElse(() => userInfo().username, env.USER),
     x: env.SLURM_JOB_NAME,
   };
-  return pattern.replaceAll(
-    /%(\d*)(.)/g,
-    (all, width: string, letter: string) =>
-      numbers[letter]?.padStart(Math.min(Number(width), 10), "0") ?? texts[letter] ?? all,
-  );
+  return pattern.replaceAll(/%(\d*)(.)/g, (all, width: string, letter: string) => {
+    const text =
+      numbers[letter]?.padStart(Math.min(Number(width), 10), "0") ?? texts[letter] ?? all;
+    return "AjJ".includes(letter) ? text + idSuffix : text;
+  });
 }

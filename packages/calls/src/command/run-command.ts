@@ -87,19 +87,13 @@ async function runToEnd(
     });
     const group = new ProcessGroup(program.pid, guard, graceMs);
     output.whenUseless(() => void group.stop());
-    const { timeLimitMs } = script ?? spec;
-    const rules = { timeLimitMs, graceMs, signal };
+    const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
     const meter = new UsageMeter(program.pid, program.lacksUsage).start();
-    const { isTimeUp, stopped, usage, ...end } = await overseeEnd(program, group, rules);
+    const { reachedMs, stopped, usage, ...end } = await overseeEnd(program, group, rules);
     context.usage = together(await meter.stop(usage), context.usage);
     signal.throwIfAborted();
-    if (isTimeUp)
-      throw new CommandTimeoutError(
-        call,
-        timeLimitMs as number,
-        output.errorTail,
-        script && "--time",
-      );
+    if (reachedMs !== undefined)
+      throw new CommandTimeoutError(call, reachedMs, output.errorTail, script && "--time");
     if (stopped.length > 0) warn(context, leftBehindText(call, stopped, graceMs));
     const value = readResult(call, end, output);
     if (spec.output === "numbers" && (value as Float64Array).length === 0) {
@@ -193,6 +187,8 @@ export function fillCall(
 
 interface EndRules {
   readonly timeLimitMs: number | null;
+  /** A batch script has its own time limit. */
+  readonly script: ScriptCall | undefined;
   readonly graceMs: number;
   readonly signal: AbortSignal;
 }
@@ -201,25 +197,29 @@ interface EndRules {
  * Waits for a program and its whole process group to exit. Stops them if the call is cancelled or times
  * out.
  *
- * @returns how the program ended, and the names of the child processes that outlived it and were stopped
+ * @returns how the program ended, the time limit if it was reached, and the names of the child processes that
+ *   outlived it and were stopped
  */
 async function overseeEnd(
   program: RunningProgram,
   group: ProcessGroup,
-  { timeLimitMs, graceMs, signal }: EndRules,
-): Promise<ProgramEnd & { readonly isTimeUp: boolean; readonly stopped: readonly string[] }> {
+  { timeLimitMs, script, graceMs, signal }: EndRules,
+): Promise<
+  ProgramEnd & { readonly reachedMs: number | undefined; readonly stopped: readonly string[] }
+> {
   const task = runningTask();
   const stop = () => void group.stop();
   // Keep the executor alive. Otherwise our pipes would close, and SIGPIPE would kill a program that prints
   // during cleanup.
   const keepExecutor = () => task?.cleansUp?.(graceMs);
   const listening = [onAbort(signal, stop), task && onAbort(task.signal, keepExecutor)];
-  let isTimeUp = false;
-  const timeUp = () => {
-    isTimeUp = true;
+  let reachedMs: number | undefined;
+  const timeUp = (limitMs: number) => {
+    reachedMs = limitMs;
     stop();
   };
-  const limit = timeLimitMs === null ? undefined : setTimeout(timeUp, timeLimitMs);
+  script?.watchTime(timeUp);
+  const limit = timeLimitMs === null ? undefined : setTimeout(timeUp, timeLimitMs, timeLimitMs);
   const end = await program.ended;
   clearTimeout(limit);
   const stopped = await group.finish();
@@ -228,7 +228,7 @@ async function overseeEnd(
   await program.closed;
   clearTimeout(letGo);
   for (const stopListening of listening) stopListening?.();
-  return { ...end, isTimeUp, stopped };
+  return { ...end, reachedMs, stopped };
 }
 
 exportsOf(import.meta.url, { runCommand });

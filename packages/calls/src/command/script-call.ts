@@ -8,18 +8,20 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { Timer } from "@acme/runtime";
 import { cleanUpSync, systemCodeOf } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { parseScriptJob, scriptJobVariable } from "@acme/runtime/values";
 import { begunCallsVariable } from "../begun-calls.js";
 import { batchScriptLimits } from "../limits.js";
 import type { TaskContext } from "../task-context.js";
-import { type BatchScript, expandLogName, scriptWords } from "./batch-script.js";
+import { type BatchScript, expandLogName, logPlace, scriptWords } from "./batch-script.js";
 import { CommandStartError } from "./command-errors.js";
+import { killNotes, recordScriptLog } from "./kill-notes.js";
 import { countMemoryKills, reportsMemoryKill } from "./memory-kills.js";
 import type { ProgramCall } from "./program-result.js";
 import { ScriptLog } from "./script-logs.js";
+import { waitForTimeLimit, waitForWarning } from "./script-time.js";
+import { queryFileAppend } from "./slurm-queries.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
 
 let isJobUsed = false;
@@ -32,11 +34,13 @@ export class ScriptCall {
   readonly #logs: ScriptLog[] = [];
   #input: number | undefined;
   #copyTimer: NodeJS.Timeout | undefined;
-  #warningTimer: Timer | undefined;
+  readonly #taskId: number;
+  readonly #exited = new AbortController();
 
   /** @throws CommandStartError if the call must not be repeated; the error that reschedules the task */
   constructor(script: BatchScript, call: ProgramCall, context: TaskContext) {
     this.#script = script;
+    this.#taskId = context.taskId;
     if (this.#job !== undefined) {
       const isLast = this.#retireIfSpent();
       if (isLast && isJobUsed) runningTask()?.reschedule?.();
@@ -46,8 +50,22 @@ export class ScriptCall {
     this.words = scriptWords(script, call.args, call.env);
   }
 
+  /** Calls `timeUp` with the time that the script has had, if it reaches its limit before it exits. */
+  watchTime(timeUp: (limitMs: number) => void): void {
+    const limitMs = this.#timeLimitMs();
+    if (limitMs === null) return;
+    const noteAndStop = (usedMs: number) => {
+      this.#logs.at(-1)?.write(killNotes.time);
+      timeUp(usedMs);
+    };
+    waitForTimeLimit(limitMs, this.#job?.jobLimitMs, this.#exited.signal).then(
+      noteAndStop,
+      () => {},
+    );
+  }
+
   /** The limit that the worker enforces. Null if there is none, or if the end of the job is the limit. */
-  get timeLimitMs(): number | null {
+  #timeLimitMs(): number | null {
     const { timeLimitMs = null } = this.#script;
     if (timeLimitMs === null || this.#job === undefined) return timeLimitMs;
     const { callLimitMs, jobLimitMs } = this.#job;
@@ -55,7 +73,7 @@ export class ScriptCall {
   }
 
   get logPaths(): string[] {
-    return this.#logs.map(({ path }) => path);
+    return this.#logs.flatMap(({ path, oldPaths }) => [path, ...oldPaths]);
   }
 
   /** Retires the worker unless its job can take another call, and returns whether it did. */
@@ -71,7 +89,12 @@ export class ScriptCall {
 
   readonly start = async (start: ProgramStart): Promise<RunningProgram> => {
     const { program, args, folder, env, onError } = start;
-    const stdio = this.#openFiles(start);
+    const stdio = await this.#openFiles(start);
+    const errorLog = this.#logs.at(-1) as ScriptLog;
+    const forgetLog = recordScriptLog(
+      this.#taskId,
+      [errorLog.laterPath ?? [], errorLog.path].flat(),
+    );
     const killsBefore = countMemoryKills();
     const child = spawn(program, args, { cwd: folder, env, detached: true, stdio });
     if (child.pid === undefined) {
@@ -89,22 +112,32 @@ export class ScriptCall {
     this.#copyTimer = setInterval(copyLogs, batchScriptLimits.copyMs);
     this.#scheduleWarning((signal) => child.kill(signal as NodeJS.Signals));
     const ended = once(child, "exit").then(([exitCode, signal]): ProgramEnd => {
+      this.#exited.abort();
       copyLogs();
+      if (exitCode === 0) forgetLog();
       const isOutOfMemory = this.#job && (wasStepKilled || countMemoryKills() > killsBefore);
       if (!isOutOfMemory) return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
-      onError(Buffer.from("acme: a process of this script was killed for using too much memory\n"));
+      // The log may be /dev/null, so do not rely on its copy.
+      clearInterval(this.#copyTimer);
+      errorLog.write(killNotes.memory);
+      onError(Buffer.from(killNotes.memory));
       return { exitCode: undefined, signal: "SIGKILL" };
     });
     return { pid: child.pid, ended, closed: ended, lacksUsage: true, letGo() {} };
   };
 
-  #openFiles({ folder, env }: ProgramStart) {
-    const { output, error = output, input, appends } = this.#script;
-    const pathOf = (pattern: string) => resolve(folder, expandLogName(pattern, this.#script, env));
+  async #openFiles(start: ProgramStart) {
+    const script = this.#script;
+    const { output, error = output, input } = script;
+    const appends = async () => script.appends ?? (this.#job !== undefined && queryFileAppend());
     try {
-      for (const path of new Set([output, error].map(pathOf)))
-        this.#logs.push(new ScriptLog(path, appends));
-      if (input !== undefined) this.#input = openSync(pathOf(input), "r");
+      for (const pattern of [output, error]) {
+        const place = logPlace(pattern, script, start);
+        if (place.path !== this.#logs[0]?.path)
+          this.#logs.push(await ScriptLog.open(place, appends));
+      }
+      if (input !== undefined)
+        this.#input = openSync(resolve(start.folder, expandLogName(input, script, start.env)), "r");
     } catch (cause) {
       throw new Error(`check its --output, --error and --input: ${(cause as Error).message}`, {
         cause,
@@ -119,17 +152,17 @@ export class ScriptCall {
 
   #scheduleWarning(send: (signal: string | number) => void): void {
     const { warning } = this.#script;
-    if (!warning || !this.#job || !Number.isFinite(this.#job.jobLimitMs)) return;
-    const waitMs = this.#job.startMs + this.#job.jobLimitMs - warning.leadMs - Date.now();
-    this.#warningTimer = new Timer(
+    if (!warning || !this.#job) return;
+    const leftMs = this.#job.startMs + this.#job.jobLimitMs - Date.now();
+    waitForWarning(warning.leadMs, leftMs, this.#exited.signal).then(
       () => send(warning.signal),
-      Math.max(waitMs, batchScriptLimits.trapMs),
+      () => {},
     );
   }
 
   close(): void {
     clearInterval(this.#copyTimer);
-    this.#warningTimer?.clear();
+    this.#exited.abort();
     for (const log of this.#logs) log.close();
     if (this.#input !== undefined) closeSync(this.#input);
     cleanUpSync(this.words.copyFolder);

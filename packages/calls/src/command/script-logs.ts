@@ -1,21 +1,66 @@
 // The log files of one call of a batch script. The script writes to them directly, as under SLURM, so
 // stdout and stderr keep their order. New output is also copied to the call's log, for `acme log`.
-import { closeSync, constants, fstatSync, mkdirSync, openSync, readSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  renameSync,
+  writeSync,
+} from "node:fs";
 import { dirname } from "node:path";
+import { existsNow, statNow } from "@acme/runtime/files";
 import { batchScriptLimits } from "../limits.js";
 import type { Listener } from "./start-program.js";
 
+export interface LogPlace {
+  readonly path: string;
+  /** Returns the path for the log of an earlier attempt, counted from 1. Undefined if such logs are overwritten. */
+  readonly oldPath: ((attempt: number) => string) | undefined;
+}
+
 export class ScriptLog {
   readonly path: string;
+  /** The logs of earlier attempts. */
+  readonly oldPaths: string[] = [];
+  /** The path to which the next attempt would move this log, if any. */
+  readonly laterPath: string | undefined;
   readonly descriptor: number;
   #copiedBytes: number;
 
-  constructor(path: string, appends: boolean) {
+  /** @param appends - asked only if the log has content, since the answer may take a query */
+  static async open(place: LogPlace, appends: () => Promise<boolean>): Promise<ScriptLog> {
+    const found = statNow(place.path);
+    const hasContent = found?.isFile() === true && found.size > 0;
+    return new ScriptLog(place, hasContent && !(await appends()));
+  }
+
+  private constructor({ path, oldPath }: LogPlace, replaces: boolean) {
     const { O_RDWR, O_CREAT, O_APPEND, O_TRUNC } = constants;
-    mkdirSync(dirname(path), { recursive: true });
     this.path = path;
-    this.descriptor = openSync(path, O_RDWR | O_CREAT | O_APPEND | (appends ? 0 : O_TRUNC));
+    if (oldPath !== undefined) {
+      const next = () => oldPath(this.oldPaths.length + 1);
+      while (existsNow(next())) this.oldPaths.push(next());
+      if (replaces) {
+        mkdirSync(dirname(next()), { recursive: true });
+        renameSync(path, next());
+        this.oldPaths.push(next());
+      }
+      this.laterPath = next();
+    }
+    mkdirSync(dirname(path), { recursive: true });
+    this.descriptor = openSync(path, O_RDWR | O_CREAT | O_APPEND | (replaces ? O_TRUNC : 0));
     this.#copiedBytes = fstatSync(this.descriptor).size;
+  }
+
+  write(text: string): void {
+    try {
+      writeSync(this.descriptor, text);
+    } catch {
+      // The disk may be full. The call's error has the same information.
+    }
   }
 
   /** Sends the output appended since the last copy to the listener. If there is too much, sends only its end. */

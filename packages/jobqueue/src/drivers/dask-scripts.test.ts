@@ -29,6 +29,7 @@ const ours: Readonly<Record<BatchSystem, readonly RegExp[]>> = {
     // One log file per element of the array, errors among the rest.
     /^#SBATCH -o /,
     /^#SBATCH --open-mode=append$/,
+    /^unset SLURM_OPEN_MODE$/,
     // Newer releases of dask-jobqueue write it as well.
     /^#SBATCH -N 1$/,
     // We start workers again ourselves; twice would be one too many.

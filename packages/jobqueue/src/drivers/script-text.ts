@@ -1,6 +1,7 @@
 // Assembles a job script from its shebang, directives, prologue, worker command and epilogue. Only the
 // prefix of the directives differs between batch systems.
 import { shellQuote, threadVariables } from "@acme/runtime/text";
+import { scriptJobVariable } from "@acme/runtime/values";
 import { coresPerTask, type ResolvedJob } from "../options/job-options.js";
 import type { ScriptContext } from "./driver.js";
 
@@ -39,8 +40,14 @@ export function shellLines(job: ResolvedJob, { workerCommand: worker }: ScriptCo
   ];
 }
 
+/** Whether a job script, or a line of it, shows that the job runs the calls of `acme sbatch`. */
+export const runsBatchScript = (text: string): boolean =>
+  text.includes(`export ${scriptJobVariable}=`);
+
 /** Lets numerical libraries use each task's share of the cores, unless the user has set their variables. */
 function threadLimits(job: ResolvedJob): string[] {
+  // sbatch sets no limits for a batch script.
+  if (job.prologue.some(runsBatchScript)) return [];
   const threads = coresPerTask(job);
   // Nannies already default to a limit of one thread.
   if (threads === 1 && job.nanny) return [];

@@ -21,7 +21,7 @@ import {
   stricterRules,
   withMemoryAs,
 } from "./sbatch-refusals.js";
-import { clockText, directiveWord, isSkipped, scriptText } from "./script-text.js";
+import { clockText, directiveWord, isSkipped, runsBatchScript, scriptText } from "./script-text.js";
 import {
   parseSqueueFields,
   parseSqueueJson,
@@ -50,7 +50,8 @@ export const slurm: BatchDriver = {
 
   script(given, context) {
     const job = { ...given, directives: withOneMemoryOption(given.directives) };
-    return scriptText({ prefix: "#SBATCH", directives: directivesOf(job, context), job, context });
+    const directives = directivesOf(job, context);
+    return scriptText({ prefix: "#SBATCH", directives, job: withoutOpenMode(job), context });
   },
 
   after: ({ jobId, index }) => `--dependency=afterany:${jobId}${index === null ? "" : `_${index}`}`,
@@ -144,8 +145,11 @@ const sbatch = (script: string, options: readonly string[]): SubmitCommand => ({
   submitsTo: "queue",
   argv: ["sbatch", "--parsable", ...options],
   stdin: script,
-  // With SBATCH_WAIT, sbatch would not return until the jobs had ended.
-  unset: ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overriding(script)],
+  // With SBATCH_WAIT, sbatch would not return until the jobs had ended. `acme sbatch` has turned all of the
+  // variables into options, and passes them to its calls itself.
+  unset: runsBatchScript(script)
+    ? ["SBATCH_*"]
+    : ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overriding(script)],
 });
 
 function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): JobRef[] {
@@ -190,6 +194,18 @@ const overriding = (script: string): string[] =>
   overrides
     .filter(([directive]) => script.includes(`\n#SBATCH ${directive}`))
     .map(([, variable]) => variable);
+
+/**
+ * Our `--open-mode` is meant for the worker's log, but SLURM exports it, and `srun --output` in a call would
+ * then append to the output of an earlier attempt. A mode that the user has chosen stays.
+ */
+function withoutOpenMode(job: ResolvedJob): ResolvedJob {
+  const isChosen =
+    "SLURM_OPEN_MODE" in job.env ||
+    isSkipped("--open-mode=append", job.skip) ||
+    job.directives.some((line) => line.includes("--open-mode"));
+  return isChosen ? job : { ...job, prologue: ["unset SLURM_OPEN_MODE", ...job.prologue] };
+}
 
 function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
   const { walltimeMs, jobMemory, gpus } = job;

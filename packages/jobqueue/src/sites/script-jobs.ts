@@ -4,7 +4,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { counted, formatWalltime } from "@acme/runtime/text";
-import { exportScriptJob } from "@acme/runtime/values";
+import { exportScriptJob, exportScriptThreads } from "@acme/runtime/values";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedGpus, lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
@@ -109,6 +109,7 @@ function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): Jo
       // `srun` would inherit the 0, and the other tasks of a step would wait for the killed one.
       ...(guardsOom ? ["export SLURM_OOM_KILL_STEP=1"] : []),
       ...[cluster.jobScriptPrologue ?? facts.prologue].flat(),
+      exportScriptThreads,
     ],
   };
   const isLimited = Number.isFinite(jobLimitMs);

@@ -15,7 +15,14 @@ export {
   temporalType,
   totalBytes,
 } from "./objects.js";
-export { exportScriptJob, parseScriptJob, scriptJobVariable } from "./script-job.js";
+export {
+  exportScriptJob,
+  exportScriptThreads,
+  parseScriptJob,
+  parseScriptThreads,
+  scriptJobVariable,
+  scriptThreadsVariable,
+} from "./script-job.js";
 export { timeLimitWarning } from "./signals.js";
 export {
   asFloat,

@@ -1,4 +1,6 @@
-// The environment variable through which a batch job tells the calls of a batch script how much time they have.
+// The environment variables through which a batch job tells the calls of a batch script how much time they have,
+// and which thread limits it had before its worker started.
+import { threadVariables } from "../text/thread-variables.js";
 
 export const scriptJobVariable = "ACME_SCRIPT_JOB";
 
@@ -18,4 +20,19 @@ export function parseScriptJob(value: string | undefined): ScriptJobTimes | unde
   if (!value) return undefined;
   const [startMs = 0, callLimitMs = 0, jobLimitMs = 0] = value.split(" ").map(Number);
   return { startMs, callLimitMs, jobLimitMs };
+}
+
+export const scriptThreadsVariable = "ACME_SCRIPT_THREADS";
+
+/** The line of the job script that saves the thread limits, which a site's `TaskProlog` may have set. */
+export const exportScriptThreads = `export ${scriptThreadsVariable}="${threadVariables
+  .map((name) => `\${${name}:-}`)
+  .join(":")}"`;
+
+/** Returns those thread limits that were set. */
+export function parseScriptThreads(value = ""): Record<string, string> {
+  const limits = value.split(":");
+  return Object.fromEntries(
+    threadVariables.flatMap((name, at) => (limits[at] ? [[name, limits[at]]] : [])),
+  );
 }

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { type CallInterruptedError, isOutOfMemory } from "@acme/calls";
+import { type CallInterruptedError, isOutOfMemory, noteScriptKill } from "@acme/calls";
 import { parseBytes } from "@acme/config";
 import { interruptionsTopic, type WireMap } from "@acme/protocol";
 import { formatWalltime, sizeText, type Wording } from "@acme/runtime/text";
@@ -248,6 +248,9 @@ export class JobSender implements CallSender {
     const isTime = walltimeMs !== undefined;
     const canSplit = isTime && this.#batches.has(batch.taskId);
     if (index === undefined || (other !== undefined && !canSplit)) return;
+    const kept = this.#definition.coordinator?.kept;
+    if (kept)
+      noteScriptKill(kept.folder, this.#task.idOf(index), worker, isTime ? "time" : "memory");
     const bytes = this.#memoryOf(batch, jobs);
     const text: Wording = (spell) =>
       isTime
