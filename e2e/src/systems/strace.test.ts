@@ -32,7 +32,8 @@ beforeEach((context) => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** These need SLURM's commands, resources or signals, or fail on purpose. */
-const leftOut = /^(?:list|chain and step before|gpu|mpi|srun.*|sbatch variables|requeue|signal|failure)$/;
+const leftOut =
+  /^(?:list|chain and step before|gpu|mpi|srun.*|sbatch variables|requeue|signal|failure)$/;
 
 describe.concurrent("acme sbatch finds the files that strace finds", () => {
   it.for(toolCases)("of the tool $name", (one) => expectSameAsStrace(shell, one, "--local"));

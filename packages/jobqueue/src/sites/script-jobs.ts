@@ -57,6 +57,8 @@ export function scriptRequest(setup: Setup, shape: Shape, skip: readonly string[
       ...(setup.cluster.jobExtraDirectives ?? []),
       ...(memoryMib === undefined ? [] : [memoryDirective(memoryMib, shape)]),
     ],
+    // The driver recognizes a script's job by this line, and hides the `SBATCH_*` variables from a test too.
+    jobScriptPrologue: [exportScriptJob(0, 0)],
   } satisfies JobQueueOptions;
 }
 
