@@ -19,8 +19,7 @@ SlurmctldLogFile=$farm_dir/log/slurmctld.log
 SlurmdLogFile=$farm_dir/log/%n.log
 # What a node is said to have counts, not what this machine has.
 SlurmdParameters=config_overrides
-ProctrackType=proctrack/linuxproc
-TaskPlugin=task/none
+$(plugin_lines)
 MpiDefault=none
 SwitchType=switch/none
 SelectType=select/cons_tres
@@ -51,6 +50,15 @@ $(partition 16GBS "MaxTime=01:00:00 DefMemPerCPU=1000" 10 OFF)
 $(partition preempt "GraceTime=5" 1 REQUEUE)
 $(partition urgent "" 20 OFF)
 CONF
+}
+
+plugin_lines() {
+  if [ -n "$has_cgroups" ]; then
+    printf '%s\n' ProctrackType=proctrack/cgroup TaskPlugin=task/cgroup
+  else
+    printf '%s\n' ProctrackType=proctrack/linuxproc TaskPlugin=task/none
+  fi
+  [ -z "$job_submit" ] || echo JobSubmitPlugins=lua
 }
 
 # partition NAME WORDS PRIORITY WHAT_PREEMPTION_DOES
@@ -104,6 +112,8 @@ write_configuration() {
   [ "$new" != "$(cat "$config_file" 2>/dev/null)" ] || return 1
   echo "$new" >"$config_file"
   echo "CgroupPlugin=cgroup/v1" >"$farm_dir/cgroup.conf"
+  [ -z "$has_cgroups" ] || printf '%s\n' Constrain{RAM,Swap}Space=yes >>"$farm_dir/cgroup.conf"
+  [ -z "$job_submit" ] || cp "$job_submit" "$farm_dir/job_submit.lua"
   touch "$farm_dir/log/jobcomp.txt"
   write_gpus
   write_hosts

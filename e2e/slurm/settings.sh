@@ -24,6 +24,8 @@ readonly remember_s=${ACME_FARM_REMEMBER_S:-300}        # how long jobs that are
 readonly launch_s=${ACME_FARM_LAUNCH_S:-5}              # for a node to say that it has started a job
 readonly max_array_size=${ACME_FARM_MAX_ARRAY_SIZE:-1001}
 readonly enforces_memory=${ACME_FARM_ENFORCE_MEMORY:-0} # 1: jobs over their memory are killed
+readonly has_cgroups=${ACME_FARM_CGROUPS:-}             # not empty: the kernel limits memory; see e2e/nfs
+readonly job_submit=${ACME_FARM_JOB_SUBMIT:-}           # the path of a job_submit.lua
 
 # What jobs and their submitters share belongs into `shared`.
 readonly shared_dir=$farm_dir/shared

@@ -20,9 +20,10 @@ export class NfsGuest {
   #isRunning = true;
   #requests = 0;
 
-  constructor(version: NfsVersion) {
+  constructor(version: NfsVersion, { hasCgroups = false } = {}) {
+    const words = [this.#folder, version, ...(hasCgroups ? ["cgroups"] : [])];
     // In a session of its own, because the guest's kernel signals its whole process group as it ends.
-    this.#kernel = execa(boot, [this.#folder, version], { reject: false, detached: true });
+    this.#kernel = execa(boot, words, { reject: false, detached: true });
     void this.#kernel.then(() => {
       this.#isRunning = false;
     });
