@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "@acme/config";
+import { exportScriptJob } from "@acme/runtime/values";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { JobOptions } from "../options/job-options.js";
 import { resolveJob } from "../options/resolve-job.js";
@@ -83,6 +84,18 @@ it("unsets variables that would override a script's sbatch directives", () => {
   const { unset } = drivers.slurm.submit(script, 1, {} as never);
   expect(unset).toContain("SBATCH_PARTITION");
   expect(unset).not.toContain("SBATCH_ACCOUNT");
+});
+
+it("hides all of sbatch's variables from the job of a batch script, and sets no thread limits", () => {
+  const script = scriptOf({ nanny: false, jobScriptPrologue: [exportScriptJob(1, 2)] });
+  expect(drivers.slurm.submit(script, 1, {} as never).unset).toEqual(["SBATCH_*"]);
+  expect(script).not.toContain("OMP_NUM_THREADS");
+});
+
+it("hides the open mode of the worker's log from srun, unless the user has chosen it", () => {
+  const unset = "\nunset SLURM_OPEN_MODE\n";
+  expect(scriptOf({})).toContain(unset);
+  expect(scriptOf({ jobExtraDirectives: ["--open-mode=append"] })).not.toContain(unset);
 });
 
 it("never has two memory options in a script for sbatch", () => {
