@@ -12,8 +12,8 @@ const scripts = {
 #SBATCH --array=1-3%1
 set -e
 hostname > began${index}
-while ls | grep -qx hold${index}; do sleep 0.5; done
-if ls | grep -qx fail${index}; then exit 1; fi
+while [ -e hold${index} ]; do sleep 0.5; done
+[ ! -e fail${index} ]
 sed -n "${index}"p numbers > part${index}`,
   "step.sh": `${header}\ncat part* > $1`,
 };

@@ -54,7 +54,7 @@ describe.concurrent.for(commands)("a pipeline with %s", (command) => {
     await expect.poll(running, patiently).toEqual([]);
     expect(await one.folder.run("ls began*")).toEqual(["began1", "began2"]);
     if (command === "sbatch") return;
-    const status = await one.folder.attempt("acme results .acme-sbatch/array.sh");
+    const status = await one.folder.attempt("acme results .acme-sbatch/array.sh 2>&1");
     expect(status.stdout).toMatch(/state +cancelled.*done +1 /s);
   });
 
@@ -102,7 +102,7 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
   it("cancels a run that is still in the queue before any index starts", async () => {
     const one = await pipeline("acme sbatch");
     await one.folder.run("scancel $(acme sbatch --parsable --begin=now+15 array.sh)");
-    const { stdout } = await one.folder.attempt("acme results .acme-sbatch/array.sh --wait; ls");
+    const { stdout } = await one.folder.attempt("acme results .acme-sbatch/array.sh --wait 2>&1");
     expect(stdout).toMatch(/state +cancelled/);
     expect(await one.folder.run("ls | grep began || true")).toEqual([]);
   });

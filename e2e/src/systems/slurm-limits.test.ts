@@ -81,3 +81,35 @@ it("names --account where the default account may submit nothing", slow, async (
   }
   await new UserFolder(other.shell).run(`${map} --account grant`);
 });
+
+/** Returns a folder with an array script, and the command that submits it under a quota. */
+async function underQuota(jobs: number) {
+  const account = `quota${jobs}`;
+  await site.addAccount(account, { qos: [`MaxSubmitJobsPerUser=${jobs}`] });
+  const folder = new UserFolder(site.shell);
+  await folder.write("job.sh", "#!/bin/bash\n#SBATCH -a 1-3\necho $SLURM_ARRAY_TASK_ID >> ran");
+  const submit = `acme sbatch --parsable --job-per-call --account ${account} job.sh`;
+  return { account, folder, submit };
+}
+
+it("ends the job of --parsable after all indices, with two jobs", {
+  timeout: 600_000,
+}, async () => {
+  const { folder, submit } = await underQuota(2);
+  const [job = ""] = await folder.run(submit);
+  const [ended] = await site.farm.jobsReach(job, ["COMPLETED", "FAILED", "CANCELLED"], 540_000);
+  expect(ended?.state).toBe("COMPLETED");
+  expect(await folder.run("sort ran")).toEqual(["1", "2", "3"]);
+});
+
+it.for([0, 1])(
+  "leaves nothing in the queue if --parsable meets a quota of %i",
+  slow,
+  async (jobs) => {
+    const { account, folder, submit } = await underQuota(jobs);
+    const { exitCode, stdout, stderr } = await folder.attempt(submit);
+    expect([exitCode, stdout]).toEqual([1, ""]);
+    expect(stderr).toContain("QOSMaxSubmitJobPerUserLimit");
+    expect(await site.jobs(account)).toEqual([]);
+  },
+);

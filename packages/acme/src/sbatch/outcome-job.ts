@@ -127,6 +127,12 @@ export async function cancelOutcomeJob(job: string): Promise<void> {
   );
 }
 
+const usualCauses = {
+  failed: "not all of its indices have succeeded",
+  cancelled: "the run was cancelled",
+  died: "the run has died",
+};
+
 /** Runs inside the job. @returns its exit code */
 export async function runOutcomeJob([folder = "", check]: readonly string[]): Promise<number> {
   const id = process.env.SLURM_JOB_ID ?? "";
@@ -141,7 +147,7 @@ export async function runOutcomeJob([folder = "", check]: readonly string[]): Pr
   const cause =
     outcome.state === "done"
       ? check && (await whyOutdated(folder))
-      : (outcome.cause ?? outcome.state);
+      : (outcome.cause ?? usualCauses[outcome.state]);
   say(cause ? `job ${id} fails: ${cause}` : `job ${id} succeeds`);
   return cause ? 1 : 0;
 }

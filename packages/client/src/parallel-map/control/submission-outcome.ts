@@ -45,7 +45,7 @@ export async function submissionOutcome(folder: string, jobId: string): Promise<
   const run = submissionIn(paths);
   const isCurrent = run !== undefined && isOurs(run);
   if (!isWaiting && !isCurrent) {
-    const cause = "the run has no record of this submission";
+    const cause = "its submission was refused or cancelled, or the run was replaced";
     return readJson<RunEnd>(earlierEndPath(paths, jobId)) ?? { state: "died", cause };
   }
   const status = run && (await statusOf(run));
