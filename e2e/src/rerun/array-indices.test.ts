@@ -1,5 +1,5 @@
-// Submits parts of an array with `acme sbatch --local`: `--only`, and ranges that wait for a running one.
-import { readFileSync } from "node:fs";
+// Submits parts of an array with `acme sbatch --local`, and checks that messages and commands speak in indices.
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
 import { itInSoak } from "../soak-mode.js";
@@ -73,4 +73,82 @@ it("computes a range that is submitted during a run afterwards, and interrupts n
   expect([(await first).exitCode, (await second).exitCode]).toEqual([1, 0]);
   expect(acme.lines("began")).toEqual(["1", "2", "3"]);
   expect(acme.lines("made")).toEqual(["2", "3"]);
+});
+
+it("names indices and sbatch's flags, and finds the run by its script", async () => {
+  const { acme, submit } = arrayProject("5,7", "echo printed by $ID; test $ID = 5 || kill -9 $$");
+  const said = (await submit()).stderr.split("\n");
+  expect(said).toEqual([
+    "acme: submitted indices 5,7 of job.sh",
+    expect.stringMatching(/results job.sh; .* cancel job.sh$/),
+    expect.stringMatching(/^acme: index 7 did not succeed; .* results job.sh$/),
+  ]);
+  const summary = (await acme.run("results", "job.sh")).stderr;
+  expect(summary).toMatch(/index 7: .*raise --mem\).* log job.sh --index 7,/s);
+  const log = acme.lines(`${runFolder}/.acme/coordinator.log`).join("\n");
+  expect(log).toMatch(/index 7 was killed.* debug \S+ --index 7/s);
+  expect(summary + log).not.toMatch(/call \d|--mem-per-call| resume /);
+  expect((await acme.run("log", "job.sh", "--index", "5")).stdout).toBe("printed by 5");
+  const byNumber = await acme.run("log", runFolder, "1");
+  expect(byNumber.stdout).toContain("printed by 7");
+  expect(byNumber.stderr).toContain("index 7 failed");
+});
+
+itInSoak("selects the right index after a lower one was added", async () => {
+  const { acme, submit } = arrayProject("5", "echo printed by $ID; echo $ID >> made");
+  await submit();
+  await submit("--array=2");
+  const debugged = await acme.run("debug", "job.sh", "--index", "2");
+  expect(debugged.stdout).toBe("printed by 2");
+  expect(debugged.stderr).not.toMatch(/call \d/);
+  expect((await acme.run("log", "job.sh", "--index", "0")).stderr).toContain("indices 2,5");
+  const { stderr } = await submit("--array=2", "--update");
+  const advice = /^acme: nothing was submitted.* to compute index 2 again, add ([^;\n]*)$/.exec(
+    stderr,
+  );
+  expect((await submit(...(advice?.[1] ?? "").split(" "))).made).toBe("2");
+});
+
+itInSoak(
+  "lists the runs of a script that has several, and tells scripts of one name apart",
+  async () => {
+    const { acme, write, submit } = arrayProject("1", "echo $ID");
+    await submit();
+    expect((await acme.run("results")).stderr).toMatch(/results job.sh:\n +.acme-sbatch\/job.sh /);
+    mkdirSync(join(acme.cwd, "other"));
+    write("other/job.sh", "#!/bin/sh\necho other\n");
+    expect((await acme.run("cancel", "other/job.sh")).exitCode).toBe(1);
+    await acme.run("sbatch", "--local", "--wait", "other/job.sh");
+    expect((await acme.run("log", "other/job.sh", "0")).stdout).toBe("other");
+    expect((await acme.run("log", "job.sh", "0")).stdout).toBe("1");
+    expect((await submit("--export=ALL,RATE=2")).stderr).toMatch(
+      / cancel .acme-sbatch\/job.sh-\w+$/m,
+    );
+    const { exitCode, stderr } = await acme.run("cancel", "job.sh");
+    expect(exitCode).toBe(2);
+    expect(stderr).toMatch(/job.sh has 2 runs.*RATE=2/s);
+  },
+);
+
+itInSoak("says that a list has only grown, unless something else has changed too", async () => {
+  const { env, write, submit } = arrayProject(
+    "1-2",
+    'echo $(sed -n "$ID"p list)$(cat unit)$RATE >> made',
+  );
+  write("list", "a\nb\n");
+  write("unit", "m\n");
+  await submit();
+  write("list", "a\nb\nc\n");
+  expect((await submit("--array=3")).stderr).toMatch(
+    /because list has only grown.*--accept-new-code.*--update/,
+  );
+  write("unit", "s\n");
+  expect((await submit("--array=3")).stderr).toMatch(/are outdated.*--update.*--accept-new-code/);
+  write("unit", "m\n");
+  env.RATE = "2";
+  const { stderr } = await submit("--array=3");
+  expect(stderr).toContain("the variable RATE changed");
+  expect(stderr).not.toMatch(/grown|inserted|glob/);
+  delete env.RATE;
+  expect((await submit("--array=3", "--accept-new-code")).made).toBe("cm");
 });

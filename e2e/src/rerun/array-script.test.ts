@@ -34,7 +34,9 @@ it("adds indices, and refuses a repeat after its list has changed", async () => 
   expect(await submit()).toBe("c");
   expect(await acme.describe(".acme-sbatch/job.sh")).toMatchObject({ calls: 3, done: 3 });
   write("list", "new\na\nb\nc\n");
-  expect(await submit("--array=4")).toMatch(/list changed.*--update/);
+  expect(await submit("--array=4")).toMatch(
+    /indices 1-3 are outdated: list changed.*--update.*inserted line/,
+  );
 });
 
 itInSoak("watches a glob, except for the files that the run writes", async () => {
@@ -54,10 +56,10 @@ itInSoak("is outdated by a range or a variable that the script reads", async () 
   const { acme, env, submit } = project("echo $RATE:$SLURM_ARRAY_TASK_ID/$SLURM_ARRAY_TASK_COUNT");
   env.RATE = "5";
   expect(await submit()).toBe("5:1/2,5:2/2");
-  expect(await submit("-a1")).toContain("outdated calls");
+  expect(await submit("-a1")).toContain("are outdated");
   expect(await submit("-a1", "--update")).toBe("5:1/1");
   env.RATE = "6";
-  expect(await submit("-a1")).toContain("outdated calls");
+  expect(await submit("-a1")).toContain("are outdated");
   expect((await acme.run("resume", ".acme-sbatch/job.sh")).stderr).toContain("reads $RATE");
 });
 
@@ -73,7 +75,7 @@ itInSoak(
     await vi.waitUntil(() => acme.lines("r1.res").length > 1, { timeout: 120_000 });
     write("a.dat", "");
     expect(await first).toBe("x,x");
-    expect(await submit()).toContain("outdated calls: a.dat changed.");
+    expect(await submit()).toContain("are outdated: a.dat changed.");
     expect(await submit("--ignore", "a.dat")).toBe("");
   },
 );
@@ -83,9 +85,9 @@ itInSoak("is outdated by a range or a variable that only a helper script reads",
   write("fit.py", 'import os\nprint(os.environ["RATE"], os.environ["SLURM_ARRAY_TASK_COUNT"])\n');
   env.RATE = "5";
   expect(await submit()).toBe("5 2,5 2");
-  expect(await submit("-a1-3")).toContain("outdated calls");
+  expect(await submit("-a1-3")).toContain("are outdated");
   env.RATE = "6";
-  expect(await submit()).toContain("outdated calls");
+  expect(await submit()).toContain("are outdated");
 });
 
 itInSoak("watches the file that --input names for each index", async () => {

@@ -33,18 +33,18 @@ function unpacked() {
 it("keeps the results, and from then on notices a variable that the release missed", async () => {
   const { submit } = unpacked();
   const said = await submit({});
-  expect(said).toContain("2 kept, 0 new, 0 outdated");
-  expect(said).not.toContain("WARNING");
-  expect(await submit({ OFFSET: "20" })).toContain("outdated calls: the variable OFFSET changed");
+  expect(said).toContain("indices 1-2 of job.sh have succeeded before");
+  expect(said).toMatch(/^acme: nothing was submitted: .*did not record OFFSET.*$/);
+  expect(await submit({ OFFSET: "20" })).toContain("are outdated: the variable OFFSET changed");
 });
 
 itInSoak("notices what the release noticed, and updates only after a change", async () => {
   const { project, submit } = unpacked();
-  expect(await submit({ RATE: "6" })).toContain("outdated calls: the variable RATE changed");
+  expect(await submit({ RATE: "6" })).toContain("are outdated: the variable RATE changed");
   project.write({ "list.txt": "b\na\nc\n" });
   expect(await submit({})).toContain("list.txt changed");
   project.write({ "list.txt": "a\nb\nc\n" });
-  expect(await submit({}, "--update")).toContain("2 kept, 0 new, 0 outdated");
+  expect(await submit({}, "--update")).toContain("indices 1-2 of job.sh have succeeded before");
   await submit({ OFFSET: "20" }, "--update");
   expect(new AcmeCommand(project.cwd, {}).lines("made").sort().join()).toBe(
     "a 5 11,a 5 21,b 5 12,b 5 22",

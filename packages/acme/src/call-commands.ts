@@ -1,21 +1,60 @@
 // Implements `acme log` and `acme debug`, and reports the outcome of the call.
 import { resolve } from "node:path";
-import { type CallOutcome, debugCall, readCallLog } from "@acme/client";
+import { type CallOutcome, debugCall, readCallLog, scriptCalls } from "@acme/client";
+import { indicesName } from "@acme/runtime/text";
 import type { DebugFlags, LogFlags } from "./call-options.js";
+import { MapUsageError } from "./errors.js";
+import { runFolderOf } from "./sbatch/run-folders.js";
 
 const tell = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
+/**
+ * Finds the call that a command means, and its name in messages.
+ *
+ * @param typed - a run folder or a batch script
+ * @throws NoRunError, MapUsageError
+ */
+async function findCall(typed: string, number: number | undefined, { index, name }: LogFlags) {
+  const folder = await runFolderOf(typed);
+  const calls = await scriptCalls(folder, { name });
+  if (calls === undefined) {
+    if (number !== undefined) return { folder, id: number, call: `call ${number}` };
+    throw new MapUsageError(
+      `--index is for runs of acme sbatch: give the number of a call of ${typed}`,
+    );
+  }
+  const found = calls.find((one) =>
+    number === undefined ? one.index === index : one.id === number,
+  );
+  if (found === undefined) {
+    const all = indicesName(calls.map((one) => one.index));
+    const lacking = number === undefined ? `index ${index}` : `call ${number}`;
+    throw new MapUsageError(
+      `the run of ${typed} has no ${lacking}: choose with --index from its ${all}`,
+    );
+  }
+  // The user may have taken the number for an index.
+  if (number !== undefined && number !== found.index)
+    tell(`call ${number} is index ${found.index}; --index selects by index`);
+  return { folder, id: found.id, call: `index ${found.index}` };
+}
+
 /** Prints a call's log and error to stdout. @throws NoRunError, ArgumentError */
-export async function logCommand(folder: string, call: number, flags: LogFlags): Promise<void> {
+export async function logCommand(
+  typed: string,
+  number: number | undefined,
+  flags: LogFlags,
+): Promise<void> {
+  const { folder, id, call } = await findCall(typed, number, flags);
   let last = "";
   const onOutput = (text: string) => {
     last = text;
     process.stdout.write(text);
   };
-  const onWaiting = () => tell(`call ${call} has an empty log so far; waiting`);
-  const outcome = await readCallLog(folder, call, { ...flags, onOutput, onWaiting });
+  const onWaiting = () => tell(`${call} has an empty log so far; waiting`);
+  const outcome = await readCallLog(folder, id, { ...flags, onOutput, onWaiting });
   if (last !== "" && !last.endsWith("\n")) process.stdout.write("\n");
-  tell(`call ${call} ${outcomeText(outcome, last !== "")}`);
+  tell(`${call} ${outcomeText(outcome, last !== "")}`);
   if (outcome.error !== undefined) process.stdout.write(`${outcome.error}\n`);
 }
 
@@ -38,15 +77,16 @@ function outcomeText({ state, host, attempt = 1 }: CallOutcome, hasPrinted: bool
  * @throws NoRunError, OtherUsersRunError, ArgumentError, FunctionShipError
  */
 export async function debugCommand(
-  folder: string,
-  call: number,
+  typed: string,
+  number: number | undefined,
   flags: DebugFlags,
   handOverTerminal: () => AbortSignal,
 ): Promise<number> {
+  const { folder, id, call } = await findCall(typed, number, flags);
   // Resolve a relative path now, because the call executes in the run's working directory.
   const python = flags.python?.includes("/") ? resolve(flags.python) : flags.python;
   const options = { ...flags, python, tell, handOverTerminal };
-  const { state, text } = await debugCall(folder, call, options);
-  tell(state === "returned" ? `call ${call} returned ${text}` : `call ${call} failed: ${text}`);
+  const { state, text } = await debugCall(folder, id, options);
+  tell(state === "returned" ? `${call} returned ${text}` : `${call} failed: ${text}`);
   return state === "returned" ? 0 : 1;
 }

@@ -56,6 +56,9 @@ async function registerBatchSystems(): Promise<void> {
   await import("@acme/jobqueue");
 }
 
+const runFolderOf = async (typed: string): Promise<string> =>
+  (await import("./sbatch/run-folders.js")).runFolderOf(typed);
+
 const actions: Actions = {
   async map(target, flags) {
     await heedNohup();
@@ -78,23 +81,27 @@ const actions: Actions = {
     process.exitCode = await sbatchCommand(words);
   },
 
-  async results(folder, flags) {
+  async results(typed, flags) {
     await registerBatchSystems();
+    const folder = await runFolderOf(typed);
     const { exitCodeAtEnd, resultsCommand } = await import("./results-report.js");
     const { printRows } = await import("./results-rows.js");
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, tell);
-    else give(await resultsCommand(folder, flags, tell));
+    else give(await resultsCommand({ folder, typed }, flags, tell));
     process.exitCode ||= waited;
   },
 
-  async cancel(folder, { name }) {
+  async cancel(typed, { name }) {
     await registerBatchSystems();
     const { cancelRun } = await import("@acme/client");
-    const { detached, done, calls } = await cancelRun(folder, { name });
+    const { detached, done, calls, fromScript } = await cancelRun(await runFolderOf(typed), {
+      name,
+    });
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
-    const ended = `${done} of ${calls} ${calls === 1 ? "call is" : "calls are"} done`;
+    const [one, several] = fromScript ? ["index is", "indices are"] : ["call is", "calls are"];
+    const ended = `${done} of ${calls} ${calls === 1 ? one : several} done`;
     tell(`acme: the run ${state} and has no jobs; ${ended}\n`);
   },
 
@@ -185,6 +192,15 @@ try {
   // Commander also throws for `--help`, with exit code 0.
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
   else await reportError(error);
+  if (error instanceof CommanderError && error.code === "commander.missingArgument")
+    await pointToHiddenRuns();
+}
+
+/** The user of `acme sbatch` may not know that there is a run folder to name. */
+async function pointToHiddenRuns(): Promise<void> {
+  if (!["results", "cancel", "log", "debug"].includes(process.argv[2] ?? "")) return;
+  const text = await (await import("./sbatch/run-folders.js")).hiddenRunsText();
+  if (text !== undefined) tell(`acme: ${text}\n`);
 }
 
 /** Prints an expected error and sets the exit code. Rethrows programming errors. */

@@ -80,13 +80,9 @@ export class ScriptChangedError extends AcmeError {
   readonly path: string;
   readonly reasons: readonly string[];
 
-  constructor(path: string, reasons: readonly string[]) {
-    super(
-      `the run in ${path} has outdated calls: ${reasons.slice(0, 3).join("; ")}. An index may now stand for ` +
-        "something else, so nothing was submitted. Before the script's name, add --update to repeat those " +
-        "calls. If every index still means the same (not so after an inserted line), keep them: with " +
-        "--accept-new-code after an edit of a script or list, or --ignore PATTERN for files of a glob or folder",
-    );
+  /** @param text - what has changed, and what the user can do */
+  constructor(path: string, reasons: readonly string[], text: string) {
+    super(text);
     this.path = path;
     this.reasons = reasons;
   }

@@ -70,6 +70,8 @@ export const sbatchLimits = Object.freeze({
   nameChars: 60,
   /** For how many indices a dry run looks for a file, before it leaves out a word that contains the index. */
   indicesTriedForPath: 100,
+  /** How many reasons for outdated results a message gives. */
+  reasonsShown: 3,
   /** Timeout for the commands of SLURM that concern the job of `--parsable`. */
   commandMs: 120_000,
   /** The memory and time of that job, and how long it is held back if the submitting command is killed. */

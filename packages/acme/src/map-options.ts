@@ -114,6 +114,7 @@ Only the path of the results is printed to stdout (with --output memory: one JSO
 Exit codes: 0 success, 1 some calls failed, 2 invalid usage, 130 interrupted by Ctrl-C.`;
 
 const folderHelp = "run folder (the --output-dir of acme map)";
+const runHelp = `${folderHelp}, or the script of acme sbatch`;
 const nameHelp = "select a run by function name, if the folder holds several";
 
 export function addMapCommands(acme: Command, actions: MapActions): void {
@@ -123,7 +124,7 @@ export function addMapCommands(acme: Command, actions: MapActions): void {
   acme
     .command("cancel")
     .description("cancel a detached run and its jobs; finished results are kept")
-    .argument("<folder>", folderHelp)
+    .argument("<folder>", runHelp)
     .option("--name <function>", nameHelp)
     .action((folder: string, options) => actions.cancel(folder, options));
 }
@@ -227,7 +228,7 @@ function addResults(acme: Command, actions: MapActions): void {
     .description("show the progress, results and failures of a run")
     // --report and --table have optional values, so they would take a folder that follows them.
     .showHelpAfterError("usage: acme results FOLDER [options], with the folder first")
-    .argument("<folder>", folderHelp)
+    .argument("<folder>", runHelp)
     .option("--name <function>", nameHelp)
     .addOption(
       new Option("--table [format]", "print a table of inputs and results, one row per call")

@@ -51,6 +51,13 @@ it("knows its commands", async () => {
     0,
     { inspect: true },
   ]);
+  expect(await called("log", "job.sh", "--index", "3")).toEqual([
+    "log",
+    "job.sh",
+    undefined,
+    { index: 3 },
+  ]);
+  await expect(called("log", "job.sh", "2", "--index", "3")).rejects.toThrow(/either/);
   await expect(called("debug", "out", "1.5")).rejects.toThrow(/the column call/);
   expect(await called("status", "a")).toEqual(["status", "a", {}]);
   expect(await called("jobs", "--json")).toEqual(["jobs", { json: true }]);

@@ -23,6 +23,7 @@ import {
   counted,
   formatBytes,
   formatClock,
+  indicesName,
   shellQuote,
   shortenEnd,
 } from "@acme/runtime/text";
@@ -33,9 +34,12 @@ import type { ResultsFlags } from "./map-options.js";
 import { alignedRows } from "./results-rows.js";
 import { linesText, visible } from "./terminal-text.js";
 
-/** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
+/**
+ * @param target - the run folder, and the user's word for it, which may be a batch script
+ * @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated
+ */
 export async function resultsCommand(
-  folder: string,
+  { folder, typed }: { readonly folder: string; readonly typed: string },
   {
     name,
     json,
@@ -65,7 +69,7 @@ export async function resultsCommand(
     const all = checked === undefined ? facts : { ...facts, verified: checked };
     return { lines: [JSON.stringify(all, null, 2)], exitCode };
   }
-  const words = [folder, ...(name === undefined ? [] : ["--name", name])];
+  const words = [typed, ...(name === undefined ? [] : ["--name", name])];
   tell(runText(preview, words.map(shellQuote).join(" ")));
   if (checked !== undefined) {
     const { problems } = checked;
@@ -109,8 +113,8 @@ function runText(preview: RunPreview, words: string): string {
     ...detachedRows(run),
     ...attachedRows(run),
     ["started", timeText(run.created)],
-    ["calls", calls === null ? "not known in advance" : String(calls)],
-    ...inputRows(run),
+    [run.fromScript ? "indices" : "calls", calls === null ? "not known in advance" : String(calls)],
+    ...(run.fromScript ? indexRows(run) : inputRows(run)),
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
     ...earlierCodeRows(run),
     ["failed", String(failed)],
@@ -163,6 +167,11 @@ function detachedRows({ detached }: RunDescription): [string, string][] {
   const alike = [...groupBy(jobs, (text) => text)].map(([text, all]) => `${all.length} ${text}`);
   const rows = [
     ["state", state],
+    [
+      "",
+      detached.leftOut &&
+        `for the last submission, which left out ${detached.leftOut} without a result`,
+    ],
     ["waiting for", waitingFor && visible(waitingFor.text)],
     ["since", waitingFor?.since && sinceText(waitingFor.since)],
     ["what helps", waitingFor?.advice],
@@ -194,6 +203,9 @@ function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, 
 
 const namesText = (names: readonly string[]): string =>
   shortenEnd(names.join(", "), commandLimits.errorChars);
+
+const indexRows = ({ inputs }: RunDescription): [string, string][] =>
+  inputs?.index ? [["inputs", indicesName(inputs.index as number[])]] : [];
 
 /** Lists the distinct values of each input. Only `--json` lists the inputs call by call. */
 function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
@@ -253,7 +265,8 @@ function shortText(value: unknown, fromPython = false): string {
 }
 
 /** Formats the inputs that distinguish a call from the others, such as `" (subject: s03)"`. */
-function givenText({ inputs, fromPython }: RunDescription, index: number): string {
+function givenText({ inputs, fromPython, fromScript }: RunDescription, index: number): string {
+  if (fromScript) return "";
   const own = Object.entries(inputs ?? {}).filter(([, values]) =>
     values.some((value) => value !== values[0]),
   );
@@ -271,7 +284,10 @@ function failuresText(run: RunDescription): string {
   const shown = [...alike].slice(0, failuresShown);
   const lines = shown.map(([error, group]) => {
     const [first] = group;
-    const times = group.length === 1 ? "" : ` (and ${counted(group.length - 1, "more call")})`;
+    const others = run.fromScript
+      ? indicesName(group.slice(1).flatMap(({ arrayIndex }) => arrayIndex ?? []))
+      : counted(group.length - 1, "more call");
+    const times = group.length === 1 ? "" : ` (and ${others})`;
     const call = callName(first, run.fromPython) + givenText(run, first.index);
     return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n${lastOutputText(first.error)}`;
   });
@@ -333,13 +349,17 @@ function goOnText(run: RunDescription, words: string): string {
   }
   if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
+  if (run.fromScript) return repeatText(run);
   return `to resume: ${commandText("acme")} resume ${words}\n`;
 }
+
+const repeatText = ({ detached }: RunDescription): string =>
+  `to compute the rest: repeat your ${commandText("acme")} sbatch command${detached?.leftOut ? " without --only" : ""}\n`;
 
 function lookText(run: RunDescription, words: string): string {
   const acme = commandText("acme");
   const [first] = run.failures;
-  const id = first?.taskId ?? first?.index;
+  const id = run.fromScript ? `--index ${first?.arrayIndex}` : (first?.taskId ?? first?.index);
   const which = first && callName(first, run.fromPython);
   const ofFailure = `to see why ${which} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
   const ofResults = `for plots and a table: ${acme} results ${words} --report (or --sort COLUMN --head 5)\n`;

@@ -21,6 +21,8 @@ export abstract class AcmeError extends Error {
 
   /** The message with `acme map` flags in place of option names, if it has any. Not enumerable. */
   declare readonly shellMessage?: string;
+  /** @internal The message with the flags of `acme sbatch`. */
+  declare readonly sbatchMessage?: string;
   /** @internal The message with Python keywords in place of option names. */
   declare readonly pythonMessage?: string;
 
@@ -31,7 +33,7 @@ export abstract class AcmeError extends Error {
       options?.cause === undefined ? undefined : options,
     );
     this.name = new.target.name;
-    for (const reader of ["shell", "python"] as const) {
+    for (const reader of ["shell", "sbatch", "python"] as const) {
       const value = worded(message, spellingFor(reader));
       if (value !== this.message) Object.defineProperty(this, `${reader}Message`, { value });
     }

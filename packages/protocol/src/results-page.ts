@@ -28,6 +28,8 @@ export interface ResultsPage {
   readonly origin: readonly (readonly [name: string, text: string])[];
   /** The arguments that select this run in `acme log` and `acme debug`. */
   readonly runWords: string;
+  /** Set for a batch script, whose calls are named by their input `index`. */
+  readonly isScript?: boolean | undefined;
 }
 
 export interface PageColumn {

@@ -39,8 +39,8 @@ export {
   type PythonEnvironment,
 } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
-export { firstOf, planText, reasonTexts, updateText } from "./core/plan-text.js";
-export type { DesiredState, Plan, ResultFacts } from "./core/plan-types.js";
+export { firstOf, numberedCalls, planText, reasonTexts, updateText } from "./core/plan-text.js";
+export type { CallsName, DesiredState, Plan, ResultFacts } from "./core/plan-types.js";
 export {
   NoResultError,
   NoRunError,

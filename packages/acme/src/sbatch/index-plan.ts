@@ -60,19 +60,19 @@ export function refuseRedoOutside(states: readonly IndexState[], redo: readonly 
 }
 
 /**
- * Returns the outdated results that stop a repeat without `--update`. A result that an earlier update has
- * already invalidated does not, as long as its index is left out.
+ * Returns the outdated results that stop a repeat without `--update`. Those that an earlier update has already
+ * invalidated do not, since nothing is lost by computing them.
  *
  * @param done - the calls whose results are valid so far
  */
 export function blockingChanges(
   { outdated }: UpdatePlan,
-  states: readonly IndexState[],
-  { redo, done }: { readonly redo: readonly number[]; readonly done: ReadonlySet<number> },
+  done: ReadonlySet<number>,
+  redo: readonly number[] = [],
 ): UpdatePlan["outdated"] {
-  const harmless = new Set(redo);
-  for (const { id, action } of states) if (action === "left out" && !done.has(id)) harmless.add(id);
+  const asked = new Set(redo);
+  const blocks = (id: number) => done.has(id) && !asked.has(id);
   return outdated
-    .map(({ reason, calls }) => ({ reason, calls: calls.filter((id) => !harmless.has(id)) }))
+    .map(({ reason, calls }) => ({ reason, calls: calls.filter(blocks) }))
     .filter(({ calls }) => calls.length > 0);
 }

@@ -15,6 +15,7 @@ import {
   takesWaiting,
   waitForRun,
 } from "@acme/client";
+import { indicesName } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { MapUsageError, ScriptChangedError } from "../errors.js";
 import { optionsFromFlags } from "../option-flags.js";
@@ -34,11 +35,12 @@ import {
   runOutcomeJob,
   submitOutcomeJob,
 } from "./outcome-job.js";
+import { refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
+import { shortestName } from "./run-folders.js";
 import {
   firstWarnings,
   followText,
-  indicesText,
   nothingToDoText,
   say,
   submittedText,
@@ -89,6 +91,9 @@ class SbatchCommand {
   readonly #folder: string;
   readonly #name: string;
   readonly #whyJobPerCall: string | undefined;
+  /** Notes that are appended to the first line, which keeps the number of lines small. */
+  readonly #notes: string[] = [];
+  #warnsOfVariable = false;
 
   constructor(typed: Typed) {
     const script = typed.waited && Buffer.from(typed.waited.script, "base64");
@@ -113,7 +118,11 @@ class SbatchCommand {
       mayGetMoreTime: flags.maxWalltime !== undefined,
       earlier: stored?.script && { script: stored.script, choice: await choiceOf(flags, stored) },
     });
-    for (const text of variableNotes(script, stored?.script)) say(text);
+    for (const text of variableNotes(script, stored?.script)) {
+      if (text.startsWith("WARNING")) this.#warnsOfVariable = true;
+      if (text.startsWith("WARNING") || flags.dryRun) say(text);
+      else this.#notes.push(text);
+    }
     const options = optionsOf(submission, flags, this.#folder);
     const warnings = stored === undefined ? firstWarnings(submission, options) : [];
     for (const text of [...warnings, ...thenWarning(flags.then)]) say(`WARNING: ${text}`);
@@ -134,7 +143,7 @@ class SbatchCommand {
       if (hasCalls) this.#say(`the submitted indices of ${this.#name} are done`);
       return 0;
     }
-    say(unfinishedText(left, this.#folder));
+    say(unfinishedText(left, await this.#runName()));
     return detached?.state === "cancelled" ? 130 : 1;
   }
 
@@ -194,14 +203,13 @@ class SbatchCommand {
       return undefined;
     }
     if (stored && plan && !update) {
-      const blocking = blockingChanges(plan, states, {
-        redo: redo ?? [],
-        done: await stored.doneCalls(),
-      });
-      if (blocking.length > 0)
+      const blocking = blockingChanges(plan, await stored.doneCalls(), redo);
+      const reasons = blocking.map(({ reason }) => reason);
+      if (reasons.length > 0)
         throw new ScriptChangedError(
           this.#folder,
-          blocking.map(({ reason }) => reason),
+          reasons,
+          refusalText(blocking, states, plan.grown),
         );
     }
     const isComplete = states.every(({ action }) => action !== "computed");
@@ -219,8 +227,8 @@ class SbatchCommand {
       pmap.detach({ ...detached, script: { outcomeJob, only } }),
     );
     const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
-    if (isComplete) this.#say(nothingToDoText(submitted));
-    else this.#say(submittedText(submitted), followText(this.#folder));
+    if (isComplete) this.#say(nothingToDoText(submitted, this.#submission, this.#warnsOfVariable));
+    else this.#say(submittedText(submitted), followText(await this.#runName()));
     const mail = run.job && beginMail(directives, jobName, run.job);
     if (mail) {
       await promisify(exec)(mail).catch(({ stderr }) =>
@@ -241,7 +249,7 @@ class SbatchCommand {
     stored: NonNullable<StoredRun>,
   ): Promise<Underway> {
     const { update, redo, acceptNewCode } = this.#flags;
-    const { array, bytes } = this.#submission;
+    const { bytes } = this.#submission;
     if (script.identity !== stored.script?.identity && !update && !acceptNewCode) {
       throw new MapUsageError(
         `the run in ${this.#folder} has not ended, and has another script, range or variables. Give ` +
@@ -249,7 +257,7 @@ class SbatchCommand {
       );
     }
     if (redo !== undefined) await this.#plan(script, options, { stored, isOnly: true, redo });
-    const text = `${indicesText(array?.indices.length ?? 1)} of ${this.#name}`;
+    const text = `${indicesName(ownIndices(this.#submission))} of ${this.#name}`;
     const [, job] = await this.#withOutcomeJob(false, (outcomeJob) => {
       const waited = { script: bytes.toString("base64"), outcomeJob };
       return submitAfterRun(resolve(this.#folder), {
@@ -264,7 +272,7 @@ class SbatchCommand {
     const stands = job === undefined ? "" : `, for which job ${job} stands,`;
     this.#say(
       `${text}${stands} will be submitted when its running indices have ended`,
-      followText(this.#folder),
+      followText(await this.#runName()),
     );
     // A plan also shows outdated results, which remain if the waiting command is refused.
     const unfinished = async () => {
@@ -297,8 +305,13 @@ class SbatchCommand {
     return [result, job] as const;
   }
 
-  #say(...lines: readonly string[]): void {
-    if (!this.#submission.directives.has("quiet")) for (const line of lines) say(line);
+  #runName(): Promise<string> {
+    return shortestName(this.#folder, this.#submission.path);
+  }
+
+  #say(first: string, ...others: readonly string[]): void {
+    if (this.#submission.directives.has("quiet")) return;
+    for (const line of [[first, ...this.#notes.splice(0)].join("; "), ...others]) say(line);
   }
 }
 
@@ -329,7 +342,7 @@ function optionsOf(
     outputDir,
     // The calls return nothing, and a file for each would only use up the quota.
     output: "packed" as const,
-    advice: "shell" as const,
+    advice: "sbatch" as const,
     progress: !directives.has("quiet"),
   });
 }

@@ -17,14 +17,11 @@ import type { Submission } from "./submission.js";
 
 export const say = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
-export const indicesText = (count: number): string =>
-  count === 1 ? "1 index" : `${count} indices`;
-
 const namedIndices = (states: readonly IndexState[]): string =>
   indicesName(states.map(({ index }) => index));
 
 /** Returns a command that acts on the run, which `run` names. */
-export const runCommandText = (command: string, run: string): string =>
+const runCommandText = (command: string, run: string): string =>
   `${commandText("acme")} ${command} ${shellQuote(run)}`;
 
 export const followText = (run: string): string =>
@@ -70,9 +67,9 @@ function earlierText(states: readonly IndexState[]): string[] {
 export function submittedText(submitted: Submitted): string {
   const { name, states, plan, whyJobPerCall, outcomeJob } = submitted;
   const { kept = 0, outdated = [] } = plan ?? {};
-  const reasons = outdated.slice(0, 3).map(({ reason }) => reason);
+  const reasons = outdated.slice(0, sbatchLimits.reasonsShown).map(({ reason }) => reason);
   const computed = withAction(states, "computed");
-  const head = `submitted ${computed.length === 1 ? namedIndices(computed) : indicesText(computed.length)} of ${name}`;
+  const head = `submitted ${namedIndices(computed)} of ${name}`;
   return [
     outcomeJob === undefined ? head : `${head}, for which job ${outcomeJob} stands`,
     ...earlierText(states),
@@ -85,13 +82,27 @@ export function submittedText(submitted: Submitted): string {
   ].join("; ");
 }
 
-export const nothingToDoText = ({ name, plan, states }: Submitted): string =>
-  [
-    `${withAction(states, "left out").length > 0 ? "these" : "all"} indices of ${name} have succeeded before (outputs are checked only with --makes)`,
+/** @param warnsOfVariable - whether a warning has said that the results may lack a variable */
+export function nothingToDoText(
+  { name, plan, states }: Submitted,
+  { array, dependsOnRange }: Submission,
+  warnsOfVariable: boolean,
+): string {
+  const kept = withAction(states, "kept");
+  const { id, index } = kept.find(({ isOwn }) => isOwn) as IndexState;
+  const only = array === undefined || dependsOnRange ? "" : `--only --array=${index} `;
+  const verb = kept.length === 1 ? "has" : "have";
+  const isDoubted = warnsOfVariable || (plan?.warnings.length ?? 0) > 0;
+  return [
+    `nothing was submitted: ${namedIndices(kept)} of ${name} ${verb} ` +
+      (isDoubted
+        ? "results, but they may be outdated (see the warning)"
+        : "succeeded before (outputs are checked only with --makes)"),
     ...earlierText(states),
-    "to run them again, give --redo or a new --output-dir",
+    ...(isDoubted ? [] : [`to compute index ${index} again, add ${only}--redo ${id}`]),
     ...unobservedIn(plan),
   ].join("; ");
+}
 
 export const unfinishedText = (left: readonly IndexState[], run: string): string =>
   `${left.length === 0 ? "the run has died" : `${namedIndices(left)} did not succeed`}; see ${runCommandText("results", run)}`;
@@ -115,7 +126,7 @@ export function firstWarnings(
   const last = hidingCommand(text);
   if (last !== undefined) {
     warnings.push(
-      `the script ends with ${last}, so a call counts as done even if a program before it has failed: ` +
+      `the script ends with ${last}, so an index counts as done even if a program before it has failed: ` +
         "add set -e -o pipefail after the #SBATCH lines",
     );
   }

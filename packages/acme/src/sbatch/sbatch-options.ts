@@ -14,11 +14,12 @@ Each index of --array is one call. The same command again computes only what is 
 
 Examples:
   acme sbatch job.sh its arguments
-  acme sbatch --array=1-3,7 --local --wait job.sh
+  acme sbatch --only --array=1-3,7 --local --wait job.sh
   job=$(acme sbatch --parsable job.sh) && sbatch --dependency=afterok:$job merge.sh
 
-The run folder is printed to stdout; pass it to acme results, log, debug or cancel. With --parsable,
-the id of a job that ends with the run's outcome is printed instead; scancel of it cancels the run.`;
+acme results, log, debug and cancel take the script's name, or the run folder, which is printed to stdout.
+With --parsable, the id of a job that ends with the run's outcome is printed instead; scancel of it
+cancels the run.`;
 
 /** Returns a command that has only our own options. */
 export function ownOptions(): Command {

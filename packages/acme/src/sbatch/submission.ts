@@ -131,6 +131,8 @@ function arrayOf(directives: Directives, code: string): ArrayRange | undefined {
   );
 }
 
+export const runsFolder = ".acme-sbatch";
+
 /**
  * Returns the default run folder. It is hidden, because a new entry in the submit folder would shift the
  * indices of a script that lists that folder.
@@ -147,7 +149,7 @@ export function defaultFolder({ path, args, exports, directives }: Submission): 
   const isPlain =
     args.length + Object.keys(exports).length === 0 && where.join() === `./${readable},.`;
   const digest = hash("sha256", JSON.stringify([where, args, exports])).slice(0, 6);
-  return join(".acme-sbatch", isPlain ? readable : `${readable}-${digest}`);
+  return join(runsFolder, isPlain ? readable : `${readable}-${digest}`);
 }
 
 interface Choices {

@@ -88,5 +88,6 @@ export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export type { RunWait } from "./status/outlook.js";
 export { previewRun, type RunPreview } from "./status/preview-run.js";
 export { PythonReader } from "./status/python-reader.js";
+export { firstCommand, scriptCalls } from "./status/script-run.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";

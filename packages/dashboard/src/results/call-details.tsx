@@ -13,6 +13,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
   useEffect(() => dialog.current?.showModal(), []);
   const call = run.callAt(row);
   const { outputs, runWords } = run.page;
+  const words = `${runWords} ${run.callWords(row)}`;
   const { log, stack } = outputs[call] ?? {};
   const cell = (name: string) => run.column(name).values[row] ?? null;
   const milliseconds = (name: string) => 1000 * Number(cell(name) ?? Number.NaN);
@@ -23,8 +24,11 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
         ✕<span class="unseen"> close</span>
       </button>
       <h1>
-        {run.callName(row).replace(/^call/, "Call")}:{" "}
-        <span class={String(cell("status"))}>{cell("status")}</span>
+        {run
+          .callName(row)
+          .replace(/^call/, "Call")
+          .replace(/^index/, "Index")}
+        : <span class={String(cell("status"))}>{cell("status")}</span>
       </h1>
       <Facts
         of={[
@@ -48,7 +52,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
       {log === "" ? <p class="soft">It printed nothing.</p> : null}
       {log === undefined ? <p class="soft">The report has no room for this call's log.</p> : null}
       <h3>To read the whole log, or to run this call again under a debugger</h3>
-      <Printed text={`acme log ${runWords} ${call}\nacme debug ${runWords} ${call}`} />
+      <Printed text={`acme log ${words}\nacme debug ${words}`} />
     </dialog>
   );
 }

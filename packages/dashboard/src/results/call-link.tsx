@@ -6,6 +6,6 @@ export const CallLink = ({ run, row, open }: { run: Run; row: number; open: Open
     <button type="button" class="link" onClick={() => open(row)}>
       {run.callName(row)}
     </button>
-    {run.inputs.length === 0 ? "" : ` (${run.inputsText(row)})`}
+    {run.inputs.length === 0 || run.page.isScript ? "" : ` (${run.inputsText(row)})`}
   </>
 );

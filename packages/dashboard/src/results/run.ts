@@ -81,8 +81,18 @@ export class Run {
 
   /** Names a call by its number, and also by its place in the list of results if an update has moved calls. */
   callName(row: number): string {
+    if (this.page.isScript) return `index ${this.#indexAt(row)}`;
     const position = this.page.positions?.[row];
     return `${this.calls.name} ${this.callAt(row)}${position === undefined ? "" : ` at results[${position}]`}`;
+  }
+
+  /** The words that select a row's call in `acme log` and `acme debug`. */
+  callWords(row: number): string {
+    return this.page.isScript ? `--index ${this.#indexAt(row)}` : `${this.callAt(row)}`;
+  }
+
+  #indexAt(row: number): Cell | undefined {
+    return this.column("index").values[row];
   }
 
   callAt(row: number): number {

@@ -1,9 +1,9 @@
 // Formats the differences between a map and its stored run, for plan summaries and for errors that refuse a
 // resume.
 
-import { type Reader, spellingFor } from "@acme/runtime/text";
+import { isInShell, type Reader, spellingFor } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
-import type { CallsByReason, Plan } from "./plan-types.js";
+import type { CallsByReason, CallsName, Plan } from "./plan-types.js";
 
 /** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
 export function planText({ kept, added, unfinished, removed, outdated }: Plan): string {
@@ -16,11 +16,12 @@ export function planText({ kept, added, unfinished, removed, outdated }: Plan): 
   ].join(", ");
 }
 
+export const numberedCalls: CallsName = (ids) =>
+  `call${ids.length > 1 ? "s" : ""} ${firstOf(ids, ", ")}`;
+
 /** Formats each reason with its calls, as in `data/sub-07.nii changed: call 7`. */
-export const reasonTexts = (outdated: CallsByReason): string[] =>
-  [...outdated].map(
-    ([why, ids]) => `${why}: call${ids.length > 1 ? "s" : ""} ${firstOf(ids, ", ")}`,
-  );
+export const reasonTexts = (outdated: CallsByReason, named = numberedCalls): string[] =>
+  [...outdated].map(([why, ids]) => `${why}: ${named(ids)}`);
 
 export function firstOf(
   all: readonly (string | number)[],
@@ -39,7 +40,7 @@ export function firstOf(
  */
 export function updateText(reader: Reader, isCode: boolean): string {
   const [update, plan, accept, place] =
-    reader === "shell" || reader === "python"
+    isInShell(reader) || reader === "python"
       ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"].map((flag) =>
           spellingFor(reader)(flag),
         )

@@ -15,13 +15,13 @@ interface Doubts {
 }
 
 export function planWarnings(
-  { shown, spell }: Pick<DesiredState, "shown" | "spell">,
+  { shown, spell, named }: Pick<DesiredState, "shown" | "spell" | "named">,
   { doubtful, vanished, guessedOutputs, environments }: Doubts,
 ): string[] {
   const warnings: string[] = [];
   const listed = (paths: Iterable<string>) => firstOf([...paths].map(shown), ", ");
   if (doubtful.size > 0) {
-    const what = firstOf(reasonTexts(doubtful), "; ");
+    const what = firstOf(reasonTexts(doubtful, named), "; ");
     warnings.push(`some results are outdated (${what}): ${spell("update")} computes them again`);
   }
   if (guessedOutputs.length > 0) {

@@ -1,13 +1,21 @@
 // Names a call in messages. A call keeps its number for life, but an update may change its position.
 
+interface NamedCall {
+  readonly index: number;
+  readonly taskId?: number | undefined;
+  readonly arrayIndex?: number | undefined;
+}
+
 /**
  * Returns `call 3`, or `call 3 at results[1]` if number and position differ. For Python the number is then
- * called `task_id`, because the column `call` of its data frame holds the position.
+ * called `task_id`, because the column `call` of its data frame holds the position. The call of a batch script
+ * is named by its array index.
  */
 export function callName(
-  { index, taskId = index }: { readonly index: number; readonly taskId?: number | undefined },
+  { index, taskId = index, arrayIndex }: NamedCall,
   isPython = false,
 ): string {
+  if (arrayIndex !== undefined) return indicesName([arrayIndex]);
   if (taskId === index) return `call ${index}`;
   return `${isPython ? "task_id" : "call"} ${taskId} at results[${index}]`;
 }

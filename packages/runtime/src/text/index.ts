@@ -24,4 +24,11 @@ export {
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { threadVariables } from "./thread-variables.js";
-export { type Reader, type Spelling, spellingFor, type Wording, worded } from "./wording.js";
+export {
+  isInShell,
+  type Reader,
+  type Spelling,
+  spellingFor,
+  type Wording,
+  worded,
+} from "./wording.js";

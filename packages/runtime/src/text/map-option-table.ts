@@ -368,7 +368,7 @@ const withoutFlag = {
   parallelism: { python: "parallelism", kept: true },
   resume: { check: "resume" },
   interactive: { check: "boolean" },
-  advice: { choices: ["program", "shell", "python"], check: "choice" },
+  advice: { choices: ["program", "shell", "sbatch", "python"], check: "choice" },
   maxInFlight: { kept: true },
   resources: { kept: true },
   slots: { kept: true },

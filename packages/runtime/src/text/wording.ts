@@ -5,7 +5,10 @@ import { longFlag } from "./map-option.js";
 import { mapOptions } from "./map-option-table.js";
 
 /** The interface that the message's reader uses. The default is `"program"`, the JavaScript API. */
-export type Reader = "program" | "shell" | "python" | undefined;
+export type Reader = "program" | "shell" | "sbatch" | "python" | undefined;
+
+/** Whether the reader types commands: `acme map`, or `acme sbatch`. */
+export const isInShell = (reader: Reader): boolean => reader === "shell" || reader === "sbatch";
 
 /** Spells an option for one reader. Pass `flag` and `python` for options missing from the tables below. */
 export type Spelling = (option: string, flag?: string, python?: string) => string;
@@ -53,10 +56,19 @@ function inPython(flag: string): string {
   return /^\w+$/.test(flag) ? flag.replaceAll(/[A-Z]/g, (one) => `_${one.toLowerCase()}`) : flag;
 }
 
+/** The flags of `acme map` for which `acme sbatch` takes sbatch's own. */
+const sbatchFlags: Readonly<Record<string, string>> = {
+  "--cpus-per-call": "--cpus-per-task",
+  "--mem-per-call": "--mem",
+  "--time-limit": "--time",
+  "--walltime": "--time",
+};
+
 export const spellingFor =
   (reader: Reader): Spelling =>
   (option, flag = flags[option] ?? option, python = undefined) => {
     if (reader === "python") return python ?? inPython(flag);
+    if (reader === "sbatch") return flag.replaceAll(/--[a-z-]+/g, (one) => sbatchFlags[one] ?? one);
     return reader === "shell" ? flag : option;
   };
 

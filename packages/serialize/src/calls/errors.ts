@@ -13,6 +13,9 @@ import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js
 import { errorBaseName } from "../values/object-kinds.js";
 import { PlainCheck } from "../values/plain.js";
 
+/** The hidden fields in which acme's errors spell options for other readers. */
+const wordedMessages = ["shellMessage", "sbatchMessage", "pythonMessage"];
+
 /** A serialized error. Everything except the property values is plain data. */
 interface ErrorRecord {
   readonly base: string;
@@ -82,7 +85,7 @@ function partOf(thrown: unknown, depth: number): ErrorPart {
     if (key === "cause" || key === "errors" || key === "__proto__") continue;
     properties[key] = shippable(read(thrown, key));
   }
-  for (const key of ["code", "shellMessage", "pythonMessage"]) {
+  for (const key of ["code", ...wordedMessages]) {
     const value = read(thrown, key);
     if (value !== undefined && !(key in properties)) properties[key] = shippable(value);
   }
@@ -154,7 +157,7 @@ function errorOf(record: ErrorRecord): Error {
   if (error.name !== name) hide(error, "name", name);
   hide(error, "stack", stack === "" ? `${name}: ${message}` : stack);
   for (const [key, value] of Object.entries(record.properties)) {
-    defineField(error, key, value, key !== "shellMessage" && key !== "pythonMessage");
+    defineField(error, key, value, !wordedMessages.includes(key));
   }
   if (record.cause !== undefined) hide(error, "cause", decodedPart(record.cause));
   if (record.errors !== undefined) hide(error, "errors", record.errors.map(decodedPart));

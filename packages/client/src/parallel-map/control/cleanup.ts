@@ -99,7 +99,7 @@ export async function tidyRunFolders(
   if (olderThanDays === undefined) {
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
-    const others = { shell: "rm -r", python: "cleanup_threshold_days" };
+    const others = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
     const how =
       reader && reader !== "program" ? others[reader] : "cleanupThresholdDays, or cleanup(),";
     return [`${count} run folders ACME_… are here: ${how} removes them`];

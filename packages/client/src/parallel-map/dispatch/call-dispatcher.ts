@@ -36,6 +36,7 @@ import { allArguments } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { adviseReader, howToReadWarnings, howToShowWarnings } from "../report/advice.js";
+import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
@@ -85,6 +86,8 @@ export class CallDispatcher {
   readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
   readonly #folder: RunSession | undefined;
+  /** The array indices of a batch script's calls, by position. */
+  readonly #indices: readonly number[] | undefined;
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
   /** The per-call arguments of the calls in flight, by position. */
@@ -103,6 +106,7 @@ export class CallDispatcher {
     this.#report = parts.report;
     this.#printer = parts.printer;
     this.#folder = parts.folder;
+    this.#indices = arrayIndicesOf(parts.definition);
     this.#isPickled = parts.isPickled;
     this.#onResults = parts.onResults;
     this.usages = parts.folder?.usages ?? new CallUsages();
@@ -116,7 +120,9 @@ export class CallDispatcher {
   /** A summary of the resources that the calls used, with advice on what to request next time. */
   get advice(): string | undefined {
     const { options, inputs } = this.#definition;
-    return requestAdvice(this.usages, options, inputs.requests, this.#folder?.calls);
+    const calls = this.#folder?.calls;
+    const named = callsNameFor(this.#indices, calls);
+    return requestAdvice(this.usages, options, inputs.requests, { calls, named });
   }
 
   /** The line about the calls that warned, including those of earlier sessions. Undefined if none did. */
@@ -281,7 +287,9 @@ export class CallDispatcher {
       if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
     };
     const onMissing = (language: string | null) => this.#tellOfMissing(language);
-    const onWarning = (text: string) => {
+    const onWarning = (warning: string, index: number) => {
+      const call = callsNameFor(this.#indices, this.#folder?.calls)([task.idOf(index)]);
+      const text = `${call}, and perhaps others: ${warning}`;
       // A notebook keeps only the messages that the printer marks as warnings.
       if (this.#definition.options.advice === "python") this.#printer.warnOfResults(text);
       else client?.session.warnOnce("program", text);
@@ -335,7 +343,8 @@ export class CallDispatcher {
     this.#told.add(kind);
     const taskId = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
     const isPython = this.#definition.options.advice === "python";
-    this.#printer.say(`${callName({ index, taskId }, isPython)} ${text}`, "WARNING");
+    const call = { index, taskId, arrayIndex: this.#indices?.[index] };
+    this.#printer.say(`${callName(call, isPython)} ${text}`, "WARNING");
   }
 
   /**
@@ -432,6 +441,7 @@ export class CallDispatcher {
     const failure: MapFailure = {
       index,
       ...number,
+      ...(this.#indices && { arrayIndex: this.#indices[index] }),
       ...shown,
       attempts,
       ...(payload as FailedCall),

@@ -82,7 +82,7 @@ export interface SenderListener {
   /** Receives the output of a call, if it should be shown. */
   onLog(index: number, text: string): void;
   /** Receives each distinct warning about a call once. */
-  onWarning(text: string): void;
+  onWarning(text: string, index: number): void;
   /**
    * Called if no more tasks can be sent, for example because the function cannot be serialized or the
    * client is closed.

@@ -216,8 +216,7 @@ export class TaskSender implements CallSender {
   #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
     if (warning === undefined || this.#warnings.has(warning.text)) return;
     if (this.#warnings.add(warning.text).size > dispatchLimits.programWarnings) return;
-    const taskId = this.#task.idOf(indexes[warning.at] as number);
-    this.#listener.onWarning(`call ${taskId}, and perhaps others: ${warning.text}`);
+    this.#listener.onWarning(warning.text, indexes[warning.at] as number);
   }
 
   async #gaveNothing(

@@ -12,6 +12,8 @@ export interface MapFailure {
   readonly index: number;
   /** Id of the call in messages and file names, if an update made it differ from `index`. */
   readonly taskId?: number | undefined;
+  /** Index of `--array`, in a run of `acme sbatch`. */
+  readonly arrayIndex?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
   /** @internal The arguments in Python syntax, if the function is a Python function. */

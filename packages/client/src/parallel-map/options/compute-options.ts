@@ -164,8 +164,11 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly progress?: boolean | undefined;
   /** Whether to prompt on a terminal after a dry run or when jobs start late; default true. Prompts time out. */
   readonly interactive?: boolean | undefined;
-  /** Whether messages suggest API options (`"program"`, the default), flags (`"shell"`) or Python's keywords. */
-  readonly advice?: "program" | "shell" | "python" | undefined;
+  /**
+   * Whether messages suggest API options (`"program"`, the default), the flags of `acme map` (`"shell"`) or of
+   * `acme sbatch`, or Python's keywords.
+   */
+  readonly advice?: "program" | "shell" | "sbatch" | "python" | undefined;
 }
 
 /** Options that apply only to {@link ParallelMap.compute}. */

@@ -90,7 +90,7 @@ test("does not claim that all results exist if the remaining calls have failed a
 
 test("acme debug is named only where it can make the call", () => {
   const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
-  expect(howToDebug(17, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
-  expect(howToDebug(17, { ...run, hasStoredInputs: false }, "shell")).toBe("");
-  expect(howToDebug(17, undefined, "python", 3)).toBe("to debug: pmap.debug(3)");
+  expect(howToDebug({ index: 17 }, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
+  expect(howToDebug({ index: 17 }, { ...run, hasStoredInputs: false }, "shell")).toBe("");
+  expect(howToDebug({ index: 3, taskId: 17 }, undefined, "python")).toBe("to debug: pmap.debug(3)");
 });

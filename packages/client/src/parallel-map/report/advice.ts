@@ -6,7 +6,8 @@ import type { AcmeError } from "@acme/protocol";
 import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
-import { counted, type Reader, shellQuote, spellingFor } from "@acme/runtime/text";
+import { counted, isInShell, type Reader, shellQuote, spellingFor } from "@acme/runtime/text";
+import type { MapFailure } from "../errors/map-errors.js";
 
 /**
  * Returns instructions for resuming a run.
@@ -14,6 +15,7 @@ import { counted, type Reader, shellQuote, spellingFor } from "@acme/runtime/tex
  * @param name - the function's name, needed if the folder holds several runs
  */
 export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
+  if (reader === "sbatch") return `to compute the rest: repeat ${commandText("acme")} sbatch`;
   if (reader === "shell") {
     const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
     return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
@@ -41,22 +43,24 @@ interface DebuggedRun {
 
 /**
  * Returns instructions for debugging a failed call, or an empty string if that is not possible.
- *
- * @param position - the call's position in the inputs, which may differ from its number after an update
  */
 export function howToDebug(
-  id: number,
+  {
+    index: position,
+    taskId = position,
+    arrayIndex,
+  }: Pick<MapFailure, "index" | "taskId" | "arrayIndex">,
   run: DebuggedRun | undefined,
   reader?: Reader,
-  position = id,
 ): string {
   const ways = reader === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
     // The terminal of a notebook or program may be in another folder.
-    const folder = reader === "shell" ? asTyped(paths.folder) : shellQuote(paths.folder);
+    const folder = isInShell(reader) ? asTyped(paths.folder) : shellQuote(paths.folder);
     const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-    ways.push(`${commandText("acme")} debug ${folder} ${id}${which}`);
+    const call = arrayIndex === undefined ? taskId : `--index ${arrayIndex}`;
+    ways.push(`${commandText("acme")} debug ${folder} ${call}${which}`);
   }
   return ways.length === 0 ? "" : `to debug: ${ways.join(", or in a terminal ")}`;
 }
@@ -69,7 +73,7 @@ export function howToDebug(
 export function howToReadWarnings(id: number, folder: string, reader?: Reader, name?: string) {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   // The terminal of a notebook or program may be in another folder.
-  const run = reader === "shell" ? asTyped(folder) : shellQuote(folder);
+  const run = isInShell(reader) ? asTyped(folder) : shellQuote(folder);
   return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${which}`;
 }
 
@@ -97,7 +101,7 @@ export function howToFollow(folder: string, reader?: Reader, name?: string): str
     return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const run = `${reader === "shell" ? asTyped(folder) : shellQuote(folder)}${which}`;
+  const run = `${isInShell(reader) ? asTyped(folder) : shellQuote(folder)}${which}`;
   return [
     `state and progress: ${commandText("acme")} results ${run}`,
     `wait until it ends: ${commandText("acme")} results ${run} --wait`,
@@ -181,10 +185,19 @@ const asTyped = (folder: string): string => shellQuote(shortPath(folder));
 /** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
 export function adviseReader<T>(error: T, reader: Reader): T {
   // Errors that come back from workers have kept their fields, but not their class.
-  const { message = "", shellMessage, pythonMessage, stack }: Partial<AcmeError> = Object(error);
-  const own = { program: undefined, shell: shellMessage, python: pythonMessage }[
-    reader ?? "program"
-  ];
+  const {
+    message = "",
+    shellMessage,
+    sbatchMessage,
+    pythonMessage,
+    stack,
+  }: Partial<AcmeError> = Object(error);
+  const own = {
+    program: undefined,
+    shell: shellMessage,
+    sbatch: sbatchMessage,
+    python: pythonMessage,
+  }[reader ?? "program"];
   if (own === undefined) return error;
   // Update the stack too, or the old message would be printed below the new one.
   const fields = { message: own, stack: stack?.replace(message, () => own) };

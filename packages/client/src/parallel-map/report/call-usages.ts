@@ -1,5 +1,5 @@
 // Collects the duration, CPU time and peak memory of a run's calls, and advises what to request next time.
-import { CallKills, type MeasuredCall, UsageColumns } from "@acme/runs";
+import { CallKills, type MeasuredCall, numberedCalls, UsageColumns } from "@acme/runs";
 import { counted, sizeText, spellingFor } from "@acme/runtime/text";
 import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
 import { messageLimits } from "./limits.js";
@@ -22,7 +22,7 @@ export class CallUsages extends UsageColumns {
    * Returns the advice text. Undefined if nothing was measured, or if the calls were short, local and
    * requested no resources.
    */
-  advice(options: SizedOptions): string | undefined {
+  advice(options: SizedOptions, named = numberedCalls): string | undefined {
     const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
     const most = peaks.at(-1);
     const { memoryBytes: requested, slots: cpus = 1 } = taskNeeds(options);
@@ -38,7 +38,7 @@ export class CallUsages extends UsageColumns {
     return [
       `memory${this.inThread ? " (of the worker process, without its child processes)" : ""}: `,
       `median ${sizeText(peaks[(peaks.length - 1) >> 1] as number)}, `,
-      `max ${sizeText(most)} (call ${this.peakBytes.indexOf(most)})`,
+      `max ${sizeText(most)} (${named([this.peakBytes.indexOf(most)])})`,
       requested === undefined ? "" : `, requested ${sizeText(requested)}`,
       killed === 0 ? "" : `; not counting ${counted(killed, "call")} that ran out of memory`,
       size ? `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}` : "",

@@ -3,7 +3,7 @@
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { callName, counted, shortenMiddle } from "@acme/runtime/text";
+import { callName, counted, indicesName, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
 import { messageLimits } from "./limits.js";
@@ -28,7 +28,7 @@ export interface FailedRun {
   /** Instructions for resuming the run, or empty if it cannot be resumed. */
   readonly howToGoOn: string;
   /** Returns instructions for debugging a call, or an empty string if that is not possible. */
-  readonly howToDebug?: ((id: number, position: number) => string) | undefined;
+  readonly howToDebug?: ((call: MapFailure) => string) | undefined;
 }
 
 /** Formats a summary, one full example for each of the first few kinds of failure, and the next steps. */
@@ -48,7 +48,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
   const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
   const example = first[0]?.group[0];
-  const debug = example && run.howToDebug?.(example.taskId ?? example.index, example.index);
+  const debug = example && run.howToDebug?.(example);
   const steps = [debug, howToGoOn].filter(Boolean).join("\n");
   return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
@@ -103,6 +103,9 @@ function timesText(group: readonly MapFailure[], count: number, isPython?: boole
   if (count === 1) return "";
   const { indexesTold } = messageLimits;
   const shown = group.slice(0, indexesTold);
+  const indices = group.flatMap(({ arrayIndex }) => arrayIndex ?? []);
+  if (indices.length > 0)
+    return `\n  ${count} times: ${indicesName(indices)}${count > group.length ? ", …" : ""}`;
   const haveMoved = shown.some(({ index, taskId = index }) => taskId !== index);
   const calls = haveMoved
     ? shown.map((one) => callName(one, isPython)).join(", ")

@@ -1,19 +1,22 @@
 // Formats the memory advice at the end of a run. If calls requested different amounts, no single size can
 // be advised, so each call is compared with its own request.
-import { type CallList, taskIdAt } from "@acme/runs";
+import { type CallList, type CallsName, taskIdAt } from "@acme/runs";
 import { sizeText } from "@acme/runtime/text";
 import type { CallRequests } from "../inputs/call-requests.js";
 import type { SizedOptions } from "../options/cluster-options.js";
 import type { CallUsages } from "./call-usages.js";
 
-/** @param calls - the numbers of the calls, if they have a run folder */
+/** `calls` has the numbers of the calls, if they have a run folder. */
 export function requestAdvice(
   usages: CallUsages,
   options: SizedOptions,
   requests: CallRequests | undefined,
-  calls: CallList | undefined,
+  {
+    calls,
+    named,
+  }: { readonly calls?: CallList | undefined; readonly named?: CallsName | undefined },
 ): string | undefined {
-  if (requests?.memPerCall === undefined) return usages.advice(options);
+  if (requests?.memPerCall === undefined) return usages.advice(options, named);
   const measured = requests.memPerCall.values.flatMap((requested, index) => {
     const id = calls === undefined ? index : taskIdAt(calls, index);
     const peak = usages.peakBytes[id] ?? 0;

@@ -13,7 +13,7 @@ import {
   seed31Of,
   seedOf,
 } from "@acme/calls";
-import { firstOf } from "@acme/runs";
+import { firstOf, numberedCalls } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { allArguments } from "../inputs/inputs.js";
@@ -96,10 +96,12 @@ export class NeededFiles {
   }
 
   /** @throws DeclaredFileError */
-  refuseMissing(cwd: string): void {
+  refuseMissing(cwd: string, named = numberedCalls): void {
     const [first] = this.#missing.keys();
     if (first === undefined) return;
-    const texts = [...this.#missing].map(([path, id]) => `${shownPath(path, cwd)} (call ${id})`);
+    const texts = [...this.#missing].map(
+      ([path, id]) => `${shownPath(path, cwd)} (${named([id])})`,
+    );
     const text = `calls need files that are missing: ${firstOf(texts, ", ")}. No call was started`;
     throw new DeclaredFileError("needs", first, `${text}: add the files, or correct the inputs`);
   }

@@ -24,9 +24,11 @@ import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import { pickledOf } from "../../python/python-function.js";
 import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
+import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
+import { withoutLists } from "./grown-lists.js";
 import { runsStoredModules } from "./python-files.js";
 import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
 import { type Code, isRestored, storedPickled } from "./stored-code.js";
@@ -57,6 +59,8 @@ export interface Comparison {
   readonly lookedMs: number;
   /** The error to throw if the run cannot continue without an update. */
   readonly refusal: Error | undefined;
+  /** Returns the plan as it would be if these files of the code had not changed. */
+  planWithout(lists: readonly string[]): Plan;
   /** Recomputes the plan after the stored results have been verified. */
   planFor(calls: readonly CallState[]): Plan;
 }
@@ -97,13 +101,12 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     hasUnwatchedCalls: journal.isOpen,
     hashElsewhere,
   });
-  files.needed.refuseMissing(map.cwd);
+  files.needed.refuseMissing(map.cwd, files.ofMap.named);
   // Always update a run that has no results. There are no old results to mix with new ones, and a failed
   // first try must not stop the user from running corrected code.
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
-  const { survey } = files;
-  const ofRun = { storedRun, pickled, cwd: map.cwd, record, survey, isDecided };
+  const ofRun = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey, isDecided };
   const code = await compareCode({ code: given.code, files: ofCode, ...ofRun });
   const asked: DesiredState = {
     ...files.ofMap,
@@ -125,8 +128,9 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     files: files.facts,
     hasNoFileTable: record.isFirst,
   };
-  const planned = plan({ ...stored, results }, asked);
-  const planUpdate = () => plan({ ...stored, results }, { ...asked, update: true });
+  const planWith = (other: Partial<DesiredState>) =>
+    plan({ ...stored, results }, { ...asked, ...other });
+  const planned = planWith({});
   return {
     plan: planned,
     calls,
@@ -136,7 +140,8 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     files,
     lookedMs,
     results,
-    refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planUpdate),
+    refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planWith),
+    planWithout: (lists) => planWith({ groupsAt: withoutLists(asked.groupsAt, lists) }),
     planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, asked),
   };
 }
@@ -159,23 +164,29 @@ function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsCompariso
   const all = new Set(Array.from({ length: map.inputs.count }, (_, at) => taskIdAt(calls, at)));
   const unknown = [...new Set(redo)].filter((id) => !all.has(id));
   if (unknown.length === 0) return redoesAll ? all : new Set(redo);
-  throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again`);
+  const at = arrayIndicesOf(map)?.indexOf(unknown[0] as number) ?? -1;
+  const meant =
+    at < 0
+      ? ""
+      : `: --redo takes call numbers, and index ${unknown[0]} is call ${taskIdAt(calls, at)}`;
+  throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again${meant}`);
 }
 
 /** Returns the error that blocks a plain resume, if any. Changed code is allowed if there are no valid results. */
 function refusalOf(
   { map, state, calls: stored }: ComparisonInput,
   { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,
-  planUpdate: () => Plan,
+  planWith: (other: Partial<DesiredState>) => Plan,
 ): Error | undefined {
   const { resume, advice } = map.options;
   const { run, paths } = state.storedRun;
   const done = stored.filter(({ at, result }) => at !== undefined && result).length;
   const isHarmless = done === 0 || resume?.acceptNewCode;
   const changes = isHarmless ? [] : [...code.blocking, ...planned.blockingCode];
-  const others = [...calls.differences, ...reasonTexts(planned.blocking)];
+  const named = callsNameFor(arrayIndicesOf(map), calls);
+  const others = [...calls.differences, ...reasonTexts(planned.blocking, named)];
   const nextStep = (isCode: boolean) =>
-    `${updateText(advice, isCode)} With an update: ${planText(planUpdate())}.`;
+    `${updateText(advice, isCode)} With an update: ${planText(planWith({ update: true }))}.`;
   if (others.length > 0) {
     const what = firstOf([...changes, ...others], "; ");
     return new InputsChangedError(paths.folder, what, calls.firstChanged, nextStep(false));

@@ -14,6 +14,7 @@ import { pythonFacts } from "../../python/python-function.js";
 import { batchHabitWarnings } from "./batch-habits.js";
 import { shownPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
+import { grownLists } from "./grown-lists.js";
 import { gapsText, predatesObservation, whyUnobserved } from "./observation.js";
 import type { MapInFolder } from "./run-files.js";
 
@@ -37,6 +38,10 @@ export interface UpdatePlan {
   readonly notWatched: readonly string[];
   /** @internal For a batch script, the state of each call, by position. */
   readonly scriptCalls?: readonly { readonly id: number; readonly isKept: boolean }[];
+  /** @internal For a batch script, the lists that have gained lines, and the calls that nothing else outdates. */
+  readonly grown?:
+    | { readonly lists: readonly string[]; readonly calls: readonly number[] }
+    | undefined;
 }
 
 export interface PlanReport {
@@ -73,7 +78,10 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       warnings,
       watched,
       notWatched,
-      ...(commandSpec(map.fn)?.script && { scriptCalls: scriptCallsOf(compared) }),
+      ...(commandSpec(map.fn)?.script && {
+        scriptCalls: scriptCallsOf(compared),
+        grown: grownOf(map, compared),
+      }),
     },
     lines: [counts, checked, unchecked],
     inUpdate: {
@@ -85,6 +93,20 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       details: [checked, ...(showsUnchecked ? [] : [unchecked])],
     },
   };
+}
+
+function grownOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"] {
+  const outdated = [...compared.plan.outdated.values()].flat();
+  const revisions = new Set(outdated.flatMap((id) => compared.results.get(id)?.revision ?? []));
+  const grown = grownLists(compared.codeFiles.data, compared.files.facts, revisions);
+  const pendingWithout = (lists: string[]) => new Set(compared.planWithout(lists).pending);
+  if (grown.length === 0) return undefined;
+  const others = pendingWithout(grown);
+  // A file to which the calls append has grown too, but it outdates nothing.
+  const isReason = (path: string) =>
+    pendingWithout(grown.filter((one) => one !== path)).size > others.size;
+  const lists = grown.filter(isReason).map((path) => shownPath(path, cwd));
+  return { lists, calls: outdated.filter((id) => !others.has(id)) };
 }
 
 function scriptCallsOf({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {

@@ -29,6 +29,7 @@ import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
+import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
 import { type NeededFiles, shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { Dependencies } from "./dependencies.js";
@@ -75,7 +76,7 @@ export interface RunFiles {
   /** The file-related fields of the plan's `DesiredState`. */
   readonly ofMap: Pick<
     DesiredState,
-    "groupsAt" | "missingProducts" | "products" | "shown" | "spell"
+    "groupsAt" | "missingProducts" | "products" | "shown" | "spell" | "named"
   >;
   /** File changes that no worker recorded. The process that owns the run must record them. */
   readonly unrecorded: readonly FilesLine[];
@@ -83,6 +84,7 @@ export interface RunFiles {
 
 export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
   const { map, storedRun, calls, results, record, observations, code, activeUntilMs } = request;
+  const named = callsNameFor(arrayIndicesOf(map), calls);
   const survey = new FileSurvey(record.table);
   const looking = { record, survey, observations, code };
   const dependencies = new Dependencies(map, looking);
@@ -126,6 +128,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
       products,
       shown: (path) => shownPath(path, map.cwd),
       spell: (option) => options[option],
+      named,
     },
   };
 }

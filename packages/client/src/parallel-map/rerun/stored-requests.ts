@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { NoRunError, type Ownership, type StoredRun } from "@acme/runs";
+import { type CallsName, NoRunError, type Ownership, type StoredRun } from "@acme/runs";
 import { existsNow, removeFileSync } from "@acme/runtime/files";
 import type { Reader } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
@@ -51,7 +51,12 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
 }
 
 /** Returns the resource advice for a run, based on the requests of its latest session. */
-export async function storedAdvice(usages: CallUsages, storedRun: StoredRun, reader: Reader) {
+export async function storedAdvice(
+  usages: CallUsages,
+  storedRun: StoredRun,
+  reader: Reader,
+  named: CallsName,
+) {
   const requests = orElse(() => storedRequests(storedRun), undefined);
   // The recorded options may still contain an earlier session's single value for all calls.
   const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
@@ -60,5 +65,5 @@ export async function storedAdvice(usages: CallUsages, storedRun: StoredRun, rea
     ...replaced,
     advice: reader,
   } as const;
-  return requestAdvice(usages, options, requests, storedRun.calls);
+  return requestAdvice(usages, options, requests, { calls: storedRun.calls, named });
 }

@@ -154,6 +154,7 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
     failures: describeCauses(table, causes),
     requests: await requestsOf(storedRun, rows),
     origin: await originOf(storedRun),
+    isScript: run.fromScript,
     runWords: [folder, ...nameWords].map(shellQuote).join(" "),
   };
 }

@@ -29,6 +29,7 @@ import { type RestoredMap, restoreRun } from "../rerun/restore-run.js";
 import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
 import { otherAuthorOf } from "../status/run-author.js";
+import { storedIndices } from "../status/script-run.js";
 
 /** Limits on the return value that `acme debug` prints: total characters, and entries per list. */
 const debugLimits = Object.freeze({ valueChars: 1_000, valueEntries: 10 });
@@ -64,16 +65,18 @@ export async function debugCall(
   const position = positionOfCall(storedRun, id);
   refuseRun(storedRun);
   const { tell } = options;
-  tell(
-    `call ${id} runs again and stores no result; if it writes files itself, it may overwrite them`,
-  );
+  const indices = await storedIndices(storedRun);
+  const [call, reader] = indices
+    ? [`index ${indices[position]}`, "sbatch" as const]
+    : [`call ${id}`, "shell" as const];
+  tell(`${call} runs again and stores no result; if it writes files itself, it may overwrite them`);
   const run = await restoreHere(storedRun, tell);
   const row = run.inputs.row(position);
   const attempt = await lastAttempt(storedRun, position);
-  tell(`call ${id}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
+  tell(`${call}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
   for (const note of await differences(run)) tell(note);
   const fn = await attached(run, options).catch((error: unknown) => {
-    throw adviseReader(error, "shell");
+    throw adviseReader(error, reader);
   });
   const ofTask = {
     ...run.options,
@@ -90,7 +93,7 @@ export async function debugCall(
     const [value] = (await task(sent, ...(shared as never[]))).values;
     return { state: "returned", text: pythonFacts(run.fn) ? String(value) : valueText(value) };
   } catch (error) {
-    return { state: "failed", text: errorText(adviseReader(error, "shell")) };
+    return { state: "failed", text: errorText(adviseReader(error, reader)) };
   }
 }
 

@@ -17,7 +17,7 @@ import { startAhead, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
 import { namingFullDisk } from "../errors/disk-full.js";
-import { ClosedRunError } from "../errors/map-errors.js";
+import { ClosedRunError, type MapFailure } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
 import { clusterNotes, clusterWish } from "../options/cluster-options.js";
 import {
@@ -459,8 +459,8 @@ export class MapRun<R, O extends Output = "files">
         isPython: this.#definition.options.advice === "python",
         failuresFile: this.#session?.paths.failures,
         howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
-        howToDebug: (id: number, position: number) =>
-          howToDebug(id, this.#session, this.#definition.options.advice, position),
+        howToDebug: (call: MapFailure) =>
+          howToDebug(call, this.#session, this.#definition.options.advice),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);

@@ -25,10 +25,12 @@ import {
 } from "@acme/runs";
 import type { Reader } from "@acme/runtime/text";
 import { howToReadWarnings } from "../report/advice.js";
+import { callsNameFor } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
 import { otherAuthorOf } from "./run-author.js";
+import { storedIndices } from "./script-run.js";
 import { type DetachedStatus, statusOf } from "./status.js";
 import { submissionIn } from "./submission.js";
 
@@ -62,6 +64,8 @@ export interface RunDescription {
   readonly slowest: {
     readonly index: number;
     readonly taskId?: number;
+    /** Index of `--array`, in a run of `acme sbatch`. */
+    readonly arrayIndex?: number;
     readonly seconds: number;
   } | null;
   /** Number of results stored as `.msgpack` or `.pickle` files, which {@link readSerialized} reads. */
@@ -96,6 +100,8 @@ export interface RunDescription {
   readonly failures: readonly {
     readonly index: number;
     readonly taskId?: number;
+    /** Index of `--array`, in a run of `acme sbatch`. */
+    readonly arrayIndex?: number;
     readonly error: string;
   }[];
   /** Path of the file with the arguments and stack traces of failed calls; null if there is none. */
@@ -104,6 +110,8 @@ export interface RunDescription {
   readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
   /** @internal Set if the map was created in Python, so that `inputs` are shown in Python syntax. */
   readonly fromPython?: true;
+  /** @internal Set for a run of `acme sbatch`. */
+  readonly fromScript?: true;
   /** Paths of the result files, in input order. In a packed run, every entry is the container's path. */
   readonly paths: readonly string[];
 }
@@ -138,12 +146,11 @@ export async function describeCalls(
   const { name, count: calls, created, output = "files" } = run;
   const results = all.flatMap(({ result }) => result ?? []);
   const inFiles = results.filter(({ place }) => place !== "container");
-  const failures = all.flatMap(({ failure }, index) =>
-    failure ? { index, ...otherTaskId(storedRun.calls, index), error: failure.error } : [],
+  const indices = await storedIndices(storedRun);
+  const callAt = callsOf(storedRun, indices);
+  const failures = all.flatMap(({ failure }, at) =>
+    failure ? { ...callAt(at), error: failure.error } : [],
   );
-  const usages = new CallUsages();
-  usages.kills = state.journal.kills;
-  for (const { id, result } of all) if (result) usages.set(id, result.entry);
   const ended = results.length + failures.length;
   const warned = warnedCalls(all, storedRun);
   const counts = { warned, calls, done: results.length, failed: failures.length };
@@ -167,7 +174,7 @@ export async function describeCalls(
     ...counts,
     missing: calls === null ? null : calls - ended,
     ofEarlierCode: countOfEarlierCode(results, storedRun),
-    ...timesOf(all, storedRun),
+    ...timesOf(all, callAt),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
     // Checking an owner on another machine needs write access, so this may fail in a read-only folder.
@@ -175,7 +182,7 @@ export async function describeCalls(
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
-    advice: (await storedAdvice(usages, storedRun, reader)) ?? null,
+    advice: await adviceOf(state, all, indices, reader),
     bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),
@@ -187,11 +194,34 @@ export async function describeCalls(
       ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
       : null,
     ...(given?.[0]?.isLabel && { fromPython: true }),
+    ...(indices && { fromScript: true }),
     paths: inFiles.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),
     warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, reader)],
   };
+}
+
+/** Returns a function that gives the fields which identify the call at a position. */
+const callsOf =
+  ({ calls }: StoredRun, indices: readonly number[] | undefined) =>
+  (index: number) => ({
+    index,
+    ...otherTaskId(calls, index),
+    ...(indices && { arrayIndex: indices[index] as number }),
+  });
+
+async function adviceOf(
+  { journal, storedRun }: RunState,
+  all: readonly CallState[],
+  indices: readonly number[] | undefined,
+  reader: Reader,
+): Promise<string | null> {
+  const usages = new CallUsages();
+  usages.kills = journal.kills;
+  for (const { id, result } of all) if (result) usages.set(id, result.entry);
+  const named = callsNameFor(indices, storedRun.calls);
+  return (await storedAdvice(usages, storedRun, indices ? "sbatch" : reader, named)) ?? null;
 }
 
 function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescription["warned"] {
@@ -223,7 +253,7 @@ function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun
 
 function timesOf(
   calls: readonly CallState[],
-  storedRun: StoredRun,
+  callAt: ReturnType<typeof callsOf>,
 ): Pick<RunDescription, "totalSeconds" | "slowest"> {
   const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms ?? 0);
   const longest = times.reduce((a, b) => Math.max(a, b), 0);
@@ -231,10 +261,7 @@ function timesOf(
   const seconds = (ms: number) => Math.round(ms * 1e3) / 1e6;
   return {
     totalSeconds: seconds(times.reduce((a, b) => a + b, 0)),
-    slowest:
-      longest > 0
-        ? { index, ...otherTaskId(storedRun.calls, index), seconds: seconds(longest) }
-        : null,
+    slowest: longest > 0 ? { ...callAt(index), seconds: seconds(longest) } : null,
   };
 }
 

@@ -1,0 +1,38 @@
+// Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
+import type { UpdatePlan } from "@acme/client";
+import { indicesName } from "@acme/runtime/text";
+import { sbatchLimits } from "../limits.js";
+import type { IndexState } from "./index-plan.js";
+
+/** @param blocking - the outdated results that the command does not ask to compute again */
+export function refusalText(
+  blocking: UpdatePlan["outdated"],
+  states: readonly Pick<IndexState, "id" | "index">[],
+  grown: UpdatePlan["grown"],
+): string {
+  const ids = new Set(blocking.flatMap(({ calls }) => calls));
+  const indices = indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
+  const add = "Before the script's name, add";
+  const onlyGrown = new Set(grown?.calls);
+  if (grown !== undefined && [...ids].every((id) => onlyGrown.has(id))) {
+    return (
+      `nothing was submitted, because ${grown.lists.join(" and ")} ${grown.lists.length > 1 ? "have" : "has"} ` +
+      `only grown. ${add} --accept-new-code to keep the results of ${indices}, or --update to compute them again`
+    );
+  }
+  const reasons = blocking.map(({ reason }) => reason);
+  const head =
+    `nothing was submitted, because the results of ${indices} are outdated: ` +
+    `${reasons.slice(0, sbatchLimits.reasonsShown).join("; ")}.`;
+  if (reasons.every((reason) => reason.startsWith("the variable "))) {
+    return (
+      `${head} ${add} --update to compute them again, another --output-dir to keep both, or --accept-new-code ` +
+      "if the value makes no difference"
+    );
+  }
+  return (
+    `${head} ${add} --update to compute them again. If every index still means the same (not so after an ` +
+    "inserted line), keep them: with --accept-new-code after an edit of a script or list, or --ignore PATTERN " +
+    "for files of a glob or folder"
+  );
+}

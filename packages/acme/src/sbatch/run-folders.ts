@@ -1,0 +1,85 @@
+// Finds the run folder of a batch script, so that commands can take the script's name in its place.
+import { basename, join, resolve } from "node:path";
+import { firstCommand } from "@acme/client";
+import { commandText } from "@acme/runtime";
+import { namesIn, statNow } from "@acme/runtime/files";
+import { shellQuote } from "@acme/runtime/text";
+import { MapUsageError } from "../errors.js";
+import { visible } from "../terminal-text.js";
+import { runsFolder } from "./submission.js";
+
+interface ScriptRun {
+  readonly folder: string;
+  /** The script's file name. */
+  readonly name: string;
+  /** The words after `acme sbatch` that started the run. */
+  readonly words: readonly string[];
+}
+
+async function scriptRuns(): Promise<ScriptRun[]> {
+  if (!statNow(runsFolder)?.isDirectory()) return [];
+  const runs: ScriptRun[] = [];
+  for (const entry of (await namesIn(runsFolder)).toSorted()) {
+    const folder = join(runsFolder, entry);
+    const first = await firstCommand(folder);
+    if (first)
+      runs.push({
+        folder,
+        name: first.name,
+        words: first.words.slice(first.words.indexOf("sbatch") + 1),
+      });
+  }
+  return runs;
+}
+
+/** A bare name that is not a file here stands for a script of that name in any folder. */
+async function runsOf(script: string): Promise<ScriptRun[]> {
+  const isPath = script !== basename(script) || statNow(script) !== undefined;
+  const isScript = (word: string) => resolve(word) === resolve(script);
+  const isOurs = ({ folder, name, words }: ScriptRun) => {
+    if (name !== basename(script)) return false;
+    // The plain name is only given to a script in this folder, and it holds after the project has moved.
+    if (basename(folder) === name) return isScript(name);
+    return !isPath || words.some(isScript);
+  };
+  return (await scriptRuns()).filter(isOurs);
+}
+
+const listed = (runs: readonly ScriptRun[]): string =>
+  runs
+    .map(
+      ({ folder, words }) =>
+        `\n  ${visible(`${shellQuote(folder)}  (sbatch ${words.map(shellQuote).join(" ")})`)}`,
+    )
+    .join("");
+
+/**
+ * Returns the run folder that a command's argument stands for: itself, unless it names a script that has a run.
+ *
+ * @throws MapUsageError if the script has several
+ */
+export async function runFolderOf(typed: string): Promise<string> {
+  if (statNow(typed)?.isDirectory()) return typed;
+  const runs = await runsOf(typed);
+  if (runs.length <= 1) return runs[0]?.folder ?? typed;
+  throw new MapUsageError(
+    `${typed} has ${runs.length} runs; give the folder of one:${listed(runs)}`,
+  );
+}
+
+/** Returns the script's name if commands find the run by it, and otherwise the run folder. */
+export async function shortestName(folder: string, script: string): Promise<string> {
+  const [run, other] = await runsOf(script);
+  const isFound =
+    run !== undefined && other === undefined && resolve(run.folder) === resolve(folder);
+  return isFound && !script.startsWith("-") ? script : folder;
+}
+
+/** Points to the runs in the hidden folder. Undefined if there are none. */
+export async function hiddenRunsText(): Promise<string | undefined> {
+  const runs = await scriptRuns();
+  const [first] = runs;
+  if (first === undefined) return undefined;
+  const example = `${commandText("acme")} results ${shellQuote(await shortestName(first.folder, first.name))}`;
+  return `acme sbatch has runs here; name a script or a folder, as in ${example}:${listed(runs)}`;
+}

@@ -1,0 +1,15 @@
+import { hash } from "node:crypto";
+import { expect, it } from "vitest";
+import { continues } from "./grown-lists.js";
+
+it.each([
+  ["a\nb\n", "a\nb\nc\n", true],
+  ["a\nb", "a\nb\nc\n", true],
+  ["a\nb", "a\nbc\n", false],
+  ["a\nb\n", "c\na\nb\n", false],
+  ["a\nb\n", "a\n", false],
+  ["", "a\n", false],
+])("tells whether %j has only gained lines in %j", (before, now, expected) => {
+  const stamp = { bytes: before.length, mtimeMs: 0, sha256: hash("sha256", before) };
+  expect(continues(Buffer.from(now), stamp)).toBe(expected);
+});

@@ -1,0 +1,49 @@
+// Finds the lists of a batch script to which lines were only appended. Every earlier index then still stands for
+// the same item, so the user can keep its result.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { type FileFacts, type FileGroup, type FileStamp, rerunLimits } from "@acme/runs";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+
+const newline = 0x0a;
+
+/** Whether `content` is an earlier version followed by whole lines. A longer last line would be another item. */
+export function continues(content: Uint8Array, { bytes, sha256 }: FileStamp): boolean {
+  const isAtLineEnd =
+    bytes === content.length || content[bytes - 1] === newline || content[bytes] === newline;
+  return bytes > 0 && isAtLineEnd && hash("sha256", content.subarray(0, bytes)) === sha256;
+}
+
+/** @param revisions - those under which the run's results were computed */
+export function grownLists(
+  paths: readonly string[],
+  { table, present }: FileFacts,
+  revisions: ReadonlySet<number>,
+): string[] {
+  return paths.filter((path) => {
+    const bytes = present.get(path)?.bytes ?? 0;
+    const before = [...revisions].flatMap((revision) => table.at(path, revision) ?? []);
+    if (bytes > rerunLimits.hashedFileBytes || before.every((one) => one.bytes >= bytes))
+      return false;
+    const content = orElse(() => readFileSync(path), undefined);
+    return (
+      content !== undefined && before.every((one) => continues(content, table.withHash(path, one)))
+    );
+  });
+}
+
+/** Returns the files of each call, without those lists. */
+export function withoutLists(
+  groupsAt: (at: number) => readonly FileGroup[],
+  lists: readonly string[],
+) {
+  // The planner caches by group, so a group that calls share must remain one object.
+  const reduced = new Map<FileGroup, FileGroup>();
+  const without = (group: FileGroup) =>
+    getOrInsert(reduced, group, () => ({
+      ...group,
+      files: group.files.filter((path) => !lists.includes(path)),
+    }));
+  return (at: number) =>
+    groupsAt(at).map((group) => (group.kind === "code" ? without(group) : group));
+}

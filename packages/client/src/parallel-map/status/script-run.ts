@@ -1,0 +1,32 @@
+// Reads what the commands need to know about a run of `acme sbatch`. No stored code is executed.
+import { findRun, type StoredRun, sessionsIn, taskIdAt, type WhichRun } from "@acme/runs";
+import { indicesIn } from "../report/call-names.js";
+import { restoreInputs } from "../rerun/restore-run.js";
+import { storedCommand } from "../rerun/stored-code.js";
+
+/** Returns the array index of each call, by position. Undefined for other runs, and for unreadable records. */
+export async function storedIndices(storedRun: StoredRun): Promise<readonly number[] | undefined> {
+  // Scripts are always packed, which spares most other runs the reading of their code.
+  if (storedRun.run.output !== "packed") return undefined;
+  try {
+    if ((await storedCommand(storedRun))?.script === undefined) return undefined;
+    return indicesIn(await restoreInputs(storedRun, { skipsCode: true }));
+  } catch {
+    return undefined;
+  }
+}
+
+/** @internal Returns the number and array index of each call, or undefined for other runs. @throws NoRunError */
+export async function scriptCalls(folder: string, which: WhichRun = {}) {
+  const storedRun = await findRun(folder, which);
+  const indices = await storedIndices(storedRun);
+  return indices?.map((index, at) => ({ id: taskIdAt(storedRun.calls, at), index }));
+}
+
+/** @internal Returns a run's function, and the words of the command that started it. Undefined without a run. */
+export async function firstCommand(folder: string) {
+  const storedRun = await findRun(folder).catch(() => undefined);
+  if (storedRun === undefined) return undefined;
+  const [first] = await sessionsIn(storedRun.paths.provenance);
+  return { name: storedRun.run.function, words: (first?.command ?? []).map(String) };
+}
