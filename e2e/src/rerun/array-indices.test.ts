@@ -152,3 +152,21 @@ itInSoak("says that a list has only grown, unless something else has changed too
   delete env.RATE;
   expect((await submit("--array=3", "--accept-new-code")).made).toBe("cm");
 });
+
+itInSoak("refuses a range at once if its list has grown during the run", async () => {
+  const wait = "test $ID = 1 || until [ -e go ]; do sleep 0.1; done";
+  const { acme, write, submit } = arrayProject("1-2%1", `sed -n "$ID"p list >> made; ${wait}`);
+  write("list", "a\nb\n");
+  const first = submit();
+  await vi.waitUntil(
+    async () => acme.lines("made").length === 2 && (await acme.describe(runFolder)).done === 1,
+    patiently,
+  );
+  write("list", "a\nb\nc\n");
+  expect((await submit("--array=3")).stderr).toContain("list has only grown");
+  const second = submit("--array=3", "--accept-new-code");
+  await vi.waitUntil(async () => (await acme.describe(runFolder)).detached?.queued, patiently);
+  write("go", "");
+  expect([(await first).exitCode, (await second).exitCode]).toEqual([0, 0]);
+  expect(acme.lines("made")).toEqual(["a", "b", "c"]);
+});

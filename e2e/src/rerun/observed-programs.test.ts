@@ -20,7 +20,9 @@ test("a corrected file that only a list names warns a repeat, and an update reru
   expect(await project.succeeds("sbatch", "job.sh")).not.toContain("WARNING");
   expect(project.takeCalls()).toEqual(["1", "2", "3"]);
   project.write({ "b.dat": "20\n" });
-  expect(await project.succeeds("sbatch", "job.sh")).toMatch(/WARNING.*b\.dat changed/);
+  expect(await project.succeeds("sbatch", "job.sh")).toMatch(
+    /WARNING.*b\.dat changed: index 2\).*\n.*have results, but they may be outdated/,
+  );
   expect(project.takeCalls()).toEqual([]);
   await project.succeeds("sbatch", "--update", "job.sh");
   expect(project.takeCalls()).toEqual(["2"]);

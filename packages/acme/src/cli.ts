@@ -89,7 +89,7 @@ const actions: Actions = {
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, tell);
-    else give(await resultsCommand({ folder, typed }, flags, tell));
+    else give(await resultsCommand(folder, flags, tell, typed));
     process.exitCode ||= waited;
   },
 

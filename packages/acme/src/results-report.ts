@@ -35,11 +35,11 @@ import { alignedRows } from "./results-rows.js";
 import { linesText, visible } from "./terminal-text.js";
 
 /**
- * @param target - the run folder, and the user's word for it, which may be a batch script
+ * @param typed - the user's word for the folder, which may be a batch script
  * @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated
  */
 export async function resultsCommand(
-  { folder, typed }: { readonly folder: string; readonly typed: string },
+  folder: string,
   {
     name,
     json,
@@ -50,6 +50,7 @@ export async function resultsCommand(
     report,
   }: ResultsFlags,
   tell: (text: string) => void,
+  typed = folder,
 ): Promise<MapOutcome> {
   if (report !== undefined) {
     const file = report === true ? undefined : report;

@@ -4,19 +4,29 @@ import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
 
+/** Returns the lists that have gained lines, or none if anything else outdates these results too. */
+export function onlyGrownLists(
+  blocking: UpdatePlan["outdated"],
+  grown: UpdatePlan["grown"],
+): readonly string[] {
+  const onlyGrown = new Set(grown?.calls);
+  return grown && blocking.every(({ calls }) => calls.every((id) => onlyGrown.has(id)))
+    ? grown.lists
+    : [];
+}
+
 /** @param blocking - the outdated results that the command does not ask to compute again */
 export function refusalText(
   blocking: UpdatePlan["outdated"],
   states: readonly Pick<IndexState, "id" | "index">[],
-  grown: UpdatePlan["grown"],
+  grownLists: readonly string[],
 ): string {
   const ids = new Set(blocking.flatMap(({ calls }) => calls));
   const indices = indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
   const add = "Before the script's name, add";
-  const onlyGrown = new Set(grown?.calls);
-  if (grown !== undefined && [...ids].every((id) => onlyGrown.has(id))) {
+  if (grownLists.length > 0) {
     return (
-      `nothing was submitted, because ${grown.lists.join(" and ")} ${grown.lists.length > 1 ? "have" : "has"} ` +
+      `nothing was submitted, because ${grownLists.join(" and ")} ${grownLists.length > 1 ? "have" : "has"} ` +
       `only grown. ${add} --accept-new-code to keep the results of ${indices}, or --update to compute them again`
     );
   }

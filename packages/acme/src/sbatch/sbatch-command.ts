@@ -13,6 +13,7 @@ import {
   storedShellRun,
   submitAfterRun,
   takesWaiting,
+  type UpdatePlan,
   waitForRun,
 } from "@acme/client";
 import { indicesName } from "@acme/runtime/text";
@@ -35,7 +36,7 @@ import {
   runOutcomeJob,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { refusalText } from "./refusal-text.js";
+import { onlyGrownLists, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
@@ -68,6 +69,8 @@ type StoredRun = Awaited<ReturnType<typeof storedShellRun>>;
 /** What `--wait` needs to know about a submission. */
 interface Underway {
   readonly hasCalls: boolean;
+  /** Set if the command waits for the run. Only the run's log then says whether it was refused. */
+  readonly mayBeRefused?: true;
   /** Returns the submitted indices that have no result, once the run has ended. */
   unfinished(): Promise<readonly IndexState[]>;
 }
@@ -136,14 +139,15 @@ class SbatchCommand {
   }
 
   /** @returns the exit code, which depends on this command's indices, and not on later submissions */
-  async #wait({ hasCalls, unfinished }: Underway): Promise<number> {
+  async #wait({ hasCalls, mayBeRefused, unfinished }: Underway): Promise<number> {
     const { detached } = await waitForRun(resolve(this.#folder));
     const left = await unfinished();
     if (left.length === 0 && detached?.state !== "died") {
       if (hasCalls) this.#say(`the submitted indices of ${this.#name} are done`);
       return 0;
     }
-    say(unfinishedText(left, await this.#runName()));
+    const log = mayBeRefused && detached ? `, and for its submission ${detached.log}` : "";
+    say(unfinishedText(left, await this.#runName()) + log);
     return detached?.state === "cancelled" ? 130 : 1;
   }
 
@@ -176,6 +180,21 @@ class SbatchCommand {
     return { pmap, resume, plan, states };
   }
 
+  /** Returns the error for outdated results about which the user has not decided, if there are any. */
+  async #refusal(stored: StoredRun, plan: UpdatePlan | undefined, states: readonly IndexState[]) {
+    if (stored === undefined || plan === undefined || this.#flags.update) return undefined;
+    const blocking = blockingChanges(plan, await stored.doneCalls(), this.#flags.redo);
+    if (blocking.length === 0) return undefined;
+    const reasons = blocking.map(({ reason }) => reason);
+    const lists = onlyGrownLists(blocking, plan.grown);
+    const error = new ScriptChangedError(
+      this.#folder,
+      reasons,
+      refusalText(blocking, states, lists),
+    );
+    return { error, hasOnlyGrown: lists.length > 0 };
+  }
+
   #storedRun(): Promise<StoredRun> {
     return storedShellRun(resolve(this.#folder), undefined);
   }
@@ -186,7 +205,7 @@ class SbatchCommand {
     options: DetachOptions,
     stored: StoredRun,
   ): Promise<Underway | undefined> {
-    const { acceptNewCode, redo, update, dryRun, local, then } = this.#flags;
+    const { acceptNewCode, redo, dryRun, local, then } = this.#flags;
     const { directives, jobName } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#typed.waited !== undefined;
@@ -202,16 +221,8 @@ class SbatchCommand {
       await pmap.compute({ ...options, resume: { plan: true, acceptNewCode, redo } });
       return undefined;
     }
-    if (stored && plan && !update) {
-      const blocking = blockingChanges(plan, await stored.doneCalls(), redo);
-      const reasons = blocking.map(({ reason }) => reason);
-      if (reasons.length > 0)
-        throw new ScriptChangedError(
-          this.#folder,
-          reasons,
-          refusalText(blocking, states, plan.grown),
-        );
-    }
+    const refusal = await this.#refusal(stored, plan, states);
+    if (refusal !== undefined) throw refusal.error;
     const isComplete = states.every(({ action }) => action !== "computed");
     const sendsMail = !local && !isComplete && !directives.has("parsable");
     const thenCommand =
@@ -256,7 +267,10 @@ class SbatchCommand {
           "--accept-new-code or --update to submit this after it, or another --output-dir",
       );
     }
-    if (redo !== undefined) await this.#plan(script, options, { stored, isOnly: true, redo });
+    const { plan, states } = await this.#plan(script, options, { stored, isOnly: true, redo });
+    const refusal = await this.#refusal(stored, plan, states);
+    // Other changes may be the output of running calls, so they are judged when the run has ended.
+    if (refusal?.hasOnlyGrown) throw refusal.error;
     const text = `${indicesName(ownIndices(this.#submission))} of ${this.#name}`;
     const [, job] = await this.#withOutcomeJob(false, (outcomeJob) => {
       const waited = { script: bytes.toString("base64"), outcomeJob };
@@ -281,7 +295,7 @@ class SbatchCommand {
         ({ action }) => action === "computed",
       );
     };
-    return { hasCalls: true, unfinished };
+    return { hasCalls: true, mayBeRefused: true, unfinished };
   }
 
   /** Submits the job of `--parsable` around another submission, and prints it or else the run folder. */
