@@ -107,6 +107,28 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     expect(await one.folder.run("ls | grep began || true")).toEqual([]);
   });
 
+  it("does not block a script with --dependency=singleton", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.submit("--job-name=single --dependency=singleton,afterok:$prepare");
+    expect(await one.merged()).toEqual(succeeded);
+  });
+
+  it("fails if the step before the array has failed", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.folder.run("echo false >> prepare.sh; echo old > part0");
+    await one.submit("--kill-on-invalid-dep=yes");
+    expect(await one.merged()).toEqual(["afterany: old", "afternotok: old"]);
+  });
+
+  it("fails a repeat with nothing to do, if the step before it changes an input", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.submit();
+    await one.merged();
+    await one.folder.run("sed -i 's/sleep 3; seq 3/sleep 20; seq 4 6/' prepare.sh");
+    await one.submit();
+    expect(await one.merged()).toEqual(["afterany: 1 2 3", "afternotok: 1 2 3"]);
+  });
+
   it("waits again if it starts too early", async () => {
     const one = await pipeline("acme sbatch", "hold1");
     const job = await one.submit();

@@ -83,8 +83,11 @@ export async function submitOutcomeJob(
   const node = loadConfig().get("jobqueue.slurm.node-path", undefined) ?? process.execPath;
   const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobWord, folder];
   const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${dependency ? " --check" : ""}\n`;
+  // With `singleton`, the workers would wait for an earlier job of their name, which waits for them.
+  const isSingleton = !isComplete && /singleton/i.test(directives.get("dependency") ?? "");
+  const name = isSingleton ? `${jobName}.outcome` : jobName;
   const fixed = [
-    ...["--parsable", `--job-name=${jobName}`, "--ntasks=1", "--export=ALL", "--requeue"],
+    ...["--parsable", `--job-name=${name}`, "--ntasks=1", "--export=ALL", "--requeue"],
     ...[
       `--time=${sbatchLimits.outcomeJobMinutes}`,
       `--begin=now+${sbatchLimits.outcomeJobHoldMinutes}minutes`,
