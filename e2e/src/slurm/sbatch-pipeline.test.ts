@@ -120,14 +120,22 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     expect(await one.merged()).toEqual(["afterany: old", "afternotok: old"]);
   });
 
-  it("fails a repeat with nothing to do, if the step before it changes an input", async () => {
-    const one = await pipeline("acme sbatch");
-    await one.submit();
-    await one.merged();
-    await one.folder.run("sed -i 's/sleep 3; seq 3/sleep 20; seq 4 6/' prepare.sh");
-    await one.submit();
-    expect(await one.merged()).toEqual(["afterany: 1 2 3", "afternotok: 1 2 3"]);
-  });
+  it.for([
+    ["nothing", "", "1 2 3"],
+    ["one index", "fail2", "1 5 3"],
+  ] as const)(
+    "fails a repeat of %s if the step before changes an input",
+    async ([, mark, parts]) => {
+      const one = await pipeline("acme sbatch", mark);
+      await one.submit();
+      await one.merged();
+      await one.folder.run("rm -f fail2; sed -i 's/sleep 3; seq 3/sleep 30; seq 4 6/' prepare.sh");
+      await one.submit();
+      expect(await one.merged()).toEqual([`afterany: ${parts}`, `afternotok: ${parts}`]);
+      const { stderr } = await one.folder.attempt("acme sbatch array.sh");
+      expect(stderr).toContain("numbers changed");
+    },
+  );
 
   it("waits again if it starts too early", async () => {
     const one = await pipeline("acme sbatch", "hold1");

@@ -9,7 +9,7 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { ParallelMap, submissionOutcome } from "@acme/client";
+import { ParallelMap, storedShellRun, submissionOutcome } from "@acme/client";
 import { loadConfig } from "@acme/config";
 import { shellQuote } from "@acme/runtime/text";
 import { OutcomeJobError } from "../errors.js";
@@ -67,22 +67,28 @@ function optionSets(directives: Directives): string[][] {
   return [...new Map(sets.map((set) => [set.join(), set])).values()];
 }
 
+export interface SubmittedWork {
+  readonly isComplete: boolean;
+  readonly keepsResults: boolean;
+}
+
 /**
  * @param folder - the run folder, as an absolute path
- * @param isComplete - true if no index is left to compute
+ * @param work - whether no index is left to compute, and whether earlier results are kept
  * @returns the job as `sbatch --parsable` prints it
  * @throws OutcomeJobError
  */
 export async function submitOutcomeJob(
   { directives, jobName }: Submission,
   folder: string,
-  isComplete: boolean,
+  { isComplete, keepsResults }: SubmittedWork,
 ): Promise<string> {
-  // Without worker jobs, this job has to wait for the step before it, which may change the inputs.
+  // The step before may change the inputs of kept results. Without worker jobs, this job has to wait for it.
+  const checks = keepsResults && directives.has("dependency");
   const dependency = isComplete ? directives.get("dependency") : undefined;
   const node = loadConfig().get("jobqueue.slurm.node-path", undefined) ?? process.execPath;
   const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobWord, folder];
-  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${dependency ? " --check" : ""}\n`;
+  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${checks ? " --check" : ""}\n`;
   // With `singleton`, the workers would wait for an earlier job of their name, which waits for them.
   const isSingleton = !isComplete && /singleton/i.test(directives.get("dependency") ?? "");
   const name = isSingleton ? `${jobName}.outcome` : jobName;
@@ -156,7 +162,10 @@ export async function runOutcomeJob([folder = "", check]: readonly string[]): Pr
 }
 
 async function whyOutdated(folder: string): Promise<string | undefined> {
-  const [first] = (await (await ParallelMap.open(folder)).plan()).outdated;
+  const { outdated } = await (await ParallelMap.open(folder)).plan();
+  // Results that an update has already invalidated belong to indices that `--only` has left out.
+  const done = await (await storedShellRun(folder, undefined))?.doneCalls();
+  const first = outdated.find(({ calls }) => calls.some((id) => done?.has(id)));
   return first && `${first.reason} after the submission; submit it again with --update`;
 }
 

@@ -34,6 +34,7 @@ import {
   outcomeJobWord,
   releaseOutcomeJob,
   runOutcomeJob,
+  type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
 import { onlyGrownLists, refusalText } from "./refusal-text.js";
@@ -234,7 +235,8 @@ class SbatchCommand {
       thenCommand,
     };
     const only = isOnly ? states.flatMap(({ isOwn }, at) => (isOwn ? at : [])) : undefined;
-    const [run, outcomeJob] = await this.#withOutcomeJob(isComplete, (outcomeJob) =>
+    const work = { isComplete, keepsResults: (plan?.kept ?? 0) > 0 };
+    const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detached, script: { outcomeJob, only } }),
     );
     const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
@@ -272,7 +274,8 @@ class SbatchCommand {
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
     const text = `${indicesName(ownIndices(this.#submission))} of ${this.#name}`;
-    const [, job] = await this.#withOutcomeJob(false, (outcomeJob) => {
+    const work = { isComplete: false, keepsResults: true };
+    const [, job] = await this.#withOutcomeJob(work, (outcomeJob) => {
       const waited = { script: bytes.toString("base64"), outcomeJob };
       return submitAfterRun(resolve(this.#folder), {
         text,
@@ -300,15 +303,13 @@ class SbatchCommand {
 
   /** Submits the job of `--parsable` around another submission, and prints it or else the run folder. */
   async #withOutcomeJob<T>(
-    isComplete: boolean,
+    work: SubmittedWork,
     submit: (outcomeJob: string | undefined) => Promise<T>,
   ) {
     const { waited } = this.#typed;
     const folder = resolve(this.#folder);
     const isNew = waited === undefined && this.#submission.directives.has("parsable");
-    const created = isNew
-      ? await submitOutcomeJob(this.#submission, folder, isComplete)
-      : undefined;
+    const created = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
     const job = created ?? waited?.outcomeJob;
     const result = await submit(job).catch(async (error: unknown) => {
       if (created !== undefined) await cancelOutcomeJob(created);

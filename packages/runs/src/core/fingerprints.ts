@@ -99,12 +99,20 @@ export class Fingerprints {
     const { id, revision, groups } = print;
     if (groups.length === 0) return undefined;
     const { observations, table } = this.#facts;
-    const { named = [] } = observations.of(id, revision) ?? {};
+    const { named = [], reads = [] } = observations.of(id, revision) ?? {};
+    // The table lacks a list that an earlier job of a pipeline has created after the submission.
+    const isLate = ([path, version, how]: FileRead) =>
+      how === "native" &&
+      !wasAbsent(version) &&
+      groupNaming(path, groups)?.kind === "code" &&
+      !hasSameSizeAndTime(version, table.at(path, revision));
     // Each `chmod +x` of another call gives a program's file a new ctime, and no such version has a hash.
     const isPlanned = ([path, version]: FileRead) =>
       observations.opened.has(path) && differsOnlyInMode(version, table.at(path, revision));
     const atStart = new Map(
-      named.filter((read) => !isPlanned(read)).map(([path, version]) => [path, version]),
+      [...reads.filter(isLate), ...named]
+        .filter((read) => !isPlanned(read))
+        .map(([path, version]) => [path, version]),
     );
     const isOthers = this.#ofOtherCalls(print);
     let first: FileChange | undefined;
