@@ -151,6 +151,9 @@ itInSoak("says that a list has only grown, unless something else has changed too
   expect(stderr).not.toMatch(/grown|inserted|glob/);
   delete env.RATE;
   expect((await submit("--array=3", "--accept-new-code")).made).toBe("cm");
+  expect(await submit()).toMatchObject({ exitCode: 0, made: "" });
+  write("list", "new\na\nb\nc\n");
+  expect((await submit()).stderr).toContain("list changed");
 });
 
 itInSoak("refuses a range at once if its list has grown during the run", async () => {

@@ -67,6 +67,7 @@ it("deletes the files of runs only after a check of ownership", () => {
     "control/end-run.ts": "private files, and the report that it has just written",
     "status/records.ts": "the reserved space, which holds no data",
     "status/run-index.ts": "not in a run folder",
+    "status/waiting-submissions.ts": "not in a run folder",
     "session/objects-folder.ts": "not in a run folder",
   };
   const deletion = /\b(?:cleanUp|removeFile)(?:Sync)?\(/;

@@ -37,7 +37,7 @@ import {
   type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { onlyGrownLists, refusalText } from "./refusal-text.js";
+import { laterRefusalText, onlyGrownLists, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
@@ -193,7 +193,7 @@ class SbatchCommand {
       reasons,
       refusalText(blocking, states, lists),
     );
-    return { error, hasOnlyGrown: lists.length > 0 };
+    return { error, reasons, hasOnlyGrown: lists.length > 0 };
   }
 
   #storedRun(): Promise<StoredRun> {
@@ -269,10 +269,18 @@ class SbatchCommand {
           "--accept-new-code or --update to submit this after it, or another --output-dir",
       );
     }
+    // SLURM refuses these dependencies on a job that it has forgotten, which takes only minutes.
+    if (/after(?:not)?ok/i.test(this.#submission.directives.get("dependency") ?? "")) {
+      throw new MapUsageError(
+        `the run in ${this.#folder} has not ended, and a --dependency on success or failure cannot wait ` +
+          "for it. Submit this when the run has ended, or give another --output-dir",
+      );
+    }
     const { plan, states } = await this.#plan(script, options, { stored, isOnly: true, redo });
     const refusal = await this.#refusal(stored, plan, states);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
+    if (refusal !== undefined) say(`WARNING: ${laterRefusalText(refusal.reasons)}`);
     const text = `${indicesName(ownIndices(this.#submission))} of ${this.#name}`;
     const work = { isComplete: false, keepsResults: true };
     const [, job] = await this.#withOutcomeJob(work, (outcomeJob) => {

@@ -18,6 +18,8 @@ export interface FileStamp {
 export interface FileVersion extends FileStamp {
   /** The first revision accepted with this version. Undefined if the version is kept only for its hash. */
   readonly from?: number | undefined;
+  /** Set if the user has accepted this version of a code file for the results of the version before it. */
+  readonly isHarmless?: boolean | undefined;
   /** For a folder, the relative paths of its files. */
   readonly names?: readonly string[] | undefined;
 }
@@ -66,6 +68,13 @@ export class FileTable {
       versions?.findLast(({ from }) => from !== undefined && from <= revision) ??
       versions?.find(({ from }) => from !== undefined)
     );
+  }
+
+  /** Returns the last version that the user has accepted for a revision's results, if the file has changed since. */
+  acceptedAfter(path: string, revision: number): FileVersion | undefined {
+    const later = this.#versions.get(path)?.filter(({ from = -1 }) => from > revision) ?? [];
+    const end = later.findIndex(({ isHarmless }) => !isHarmless);
+    return later[(end < 0 ? later.length : end) - 1];
   }
 
   latest(path: string): FileVersion | undefined {

@@ -109,9 +109,10 @@ export class Fingerprints {
     // Each `chmod +x` of another call gives a program's file a new ctime, and no such version has a hash.
     const isPlanned = ([path, version]: FileRead) =>
       observations.opened.has(path) && differsOnlyInMode(version, table.at(path, revision));
+    const isAccepted = ([path]: FileRead) => table.acceptedAfter(path, revision) !== undefined;
     const atStart = new Map(
       [...reads.filter(isLate), ...named]
-        .filter((read) => !isPlanned(read))
+        .filter((read) => !isPlanned(read) && !isAccepted(read))
         .map(([path, version]) => [path, version]),
     );
     const isOthers = this.#ofOtherCalls(print);
@@ -165,7 +166,7 @@ export class Fingerprints {
 
   #changeOf(path: string, group: FileGroup, revision: number): FileChange | undefined {
     const { table, present, activeUntilMs } = this.#facts;
-    const before = table.at(path, revision);
+    const before = table.acceptedAfter(path, revision) ?? table.at(path, revision);
     if (before === undefined || !this.counts(path, group) || !this.#differs(path, before)) {
       return undefined;
     }

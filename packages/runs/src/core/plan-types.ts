@@ -93,6 +93,8 @@ export interface Plan {
   readonly forced: readonly (readonly [id: number, revision: number])[];
   /** The files whose current versions are recorded with this plan. */
   readonly newVersions: readonly string[];
+  /** Those of them that the user accepts for the existing results. */
+  readonly harmless: ReadonlySet<string>;
   /** Whether this plan needs a new revision, to distinguish its results from those of the last accepted plan. */
   readonly isRevised: boolean;
 }

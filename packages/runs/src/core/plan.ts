@@ -94,7 +94,7 @@ class Planner {
         this.#groups.set(group, !isKept || this.#groups.get(group) === true);
       }
     }
-    const { newVersions, hasOtherFiles } = this.#newVersions();
+    const { newVersions, harmless, hasOtherFiles } = this.#newVersions();
     // A generator's count is unknown and given as 0, so it may have calls left.
     const hasCalls = this.#pending.length > 0 || count === 0;
     // Changed code needs a new revision, or new results would be attributed to both versions of an edited
@@ -122,6 +122,7 @@ class Planner {
       pending: this.#pending,
       forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
       newVersions,
+      harmless,
       isRevised: this.#changesResults || hasOtherFiles || hasOtherCode,
     };
   }
@@ -231,9 +232,10 @@ class Planner {
     );
   }
 
-  #newVersions(): { newVersions: string[]; hasOtherFiles: boolean } {
+  #newVersions(): Pick<Plan, "newVersions" | "harmless"> & { hasOtherFiles: boolean } {
     const { files, hasNoFileTable } = this.#current;
     const newVersions = new Set<string>();
+    const harmless = new Set<string>();
     let hasOtherFiles = false;
     for (const [group, isPending] of this.#groups) {
       const { listing } = group;
@@ -248,12 +250,14 @@ class Planner {
           latest === undefined &&
           (hasNoFileTable || group.listing !== undefined || /needed|mentioned/.test(group.kind));
         // Record an accepted change to a code file, so that the next resume does not refuse it again.
-        const isUsed = isPending || (group.kind === "code" && latest !== undefined);
+        const isHarmless = group.kind === "code" && this.#desired.acceptsNewCode;
+        const isUsed = isPending || isHarmless || (group.kind === "code" && latest !== undefined);
         if (isUsed || isFirst) newVersions.add(path);
-        if (isUsed && latest !== undefined) hasOtherFiles = true;
+        if (isHarmless) harmless.add(path);
+        if (isHarmless || (isUsed && latest !== undefined)) hasOtherFiles = true;
       }
     }
-    return { newVersions: [...newVersions], hasOtherFiles };
+    return { newVersions: [...newVersions], harmless, hasOtherFiles };
   }
 
   /** Returns the files that are only assumed to be outputs. Declared and ignored files need no warning. */

@@ -93,7 +93,10 @@ export class SessionFiles {
     const enter = (path: string) =>
       record.table.accept(
         path,
-        survey.present.get(path) as FileVersion,
+        {
+          ...(survey.present.get(path) as FileVersion),
+          isHarmless: plan.harmless.has(path) || undefined,
+        },
         storedRun.run.revision ?? 0,
       );
     for (const path of plan.newVersions) enter(path);
