@@ -1,6 +1,5 @@
 // Explains why `acme sbatch` refuses to repeat a run with outdated results, with the advice that fits the change.
 import type { UpdatePlan } from "@acme/client";
-import { firstOf } from "@acme/runs";
 import { indicesName } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
@@ -50,5 +49,5 @@ export function refusalText(
 
 /** For a command that waits for the run, whose running calls may themselves have caused the changes. */
 export const laterRefusalText = (reasons: readonly string[]): string =>
-  `${firstOf(reasons, "; ")}. Unless the running indices have done that, this command will be refused when ` +
-  "they end: repeat it with --update, --accept-new-code or --ignore PATTERN";
+  `${reasons.slice(0, sbatchLimits.reasonsShown).join("; ")}. Unless the running indices have done that, ` +
+  "this command will be refused when they end: repeat it with --update, --accept-new-code or --ignore PATTERN";
