@@ -100,10 +100,10 @@ export async function detachRun(
     await folder.discard();
     throw error;
   }
-  // Release the folder. Jobs that have already started are waiting to claim it.
-  await folder.handOver();
   const { request, jobs } = submitted;
-  await startSupervisor(request);
+  // Jobs that have already started are waiting to claim the folder. The supervisor starts before its release,
+  // since a run with neither would look dead to a process that waits for it.
+  await folder.handOver(() => startSupervisor(request));
   const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
   say(`submitted ${calls}${placeText(submitted, folder.found)}`);
   for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) say(text);

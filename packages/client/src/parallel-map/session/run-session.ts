@@ -439,12 +439,12 @@ export class RunSession {
   }
 
   /** Stores the run and releases it, so that a coordinator can run its calls. */
-  async handOver(): Promise<void> {
+  async handOver(beforeRelease: () => Promise<void>): Promise<void> {
     await this.accept();
     await this.files.save();
     const { session, origin } = this;
     this.#journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
-    await this.#letGo("detached");
+    await beforeRelease().finally(() => this.#letGo("detached"));
   }
 
   async #letGo(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {

@@ -112,8 +112,9 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
   const state = read(run, "-state") ?? {};
   const isProcess = !run.inJob || state.cannotSubmit !== undefined;
   const able = isProcess ? [] : all.filter((job) => run.inAnyJob || job.mayCoordinate);
-  const isSupervised = await hasSupervisor(run);
+  // Ask in this order, because the submitter releases the folder only after the supervisor has started.
   const hasOwner = await isOwned(run.records, { mayWrite: false });
+  const isSupervised = await hasSupervisor(run);
   const isRunning = isProcess ? isSupervised || hasOwner : able.some(isAtWork);
   const verdict = isProcess ? undefined : causeOfDeath(able);
   if (!isRunning && !able.some(isAlive) && (verdict !== undefined || !isSupervised)) {

@@ -3,9 +3,9 @@
 // run's private folder.
 import { hash, randomUUID } from "node:crypto";
 import { realpathSync } from "node:fs";
-import { mkdir, rename } from "node:fs/promises";
+import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cleanUp, cleanUpIfEmpty, namesInSync, statNow, unlessGone } from "@acme/runtime/files";
+import { cleanUp, cleanUpIfEmpty, namesInSync, statNow, systemCodeOf } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { detachLimits } from "../core/detach-limits.js";
 import { readJson, type Submission, writeJson } from "./records.js";
@@ -29,8 +29,8 @@ export interface StoredWaiting extends WaitingSubmission {
 
 type Place = Pick<Submission, "records">;
 
-/** The suffix of a file whose command is running. */
-const startedSuffix = ".started";
+/** Exists while the file's command runs. A renamed file could be missed by a process that is listing them. */
+const claimOf = (path: string): string => `${path}.started`;
 
 function folderOf({ records }: Place): string {
   const path = orElse(() => realpathSync(records), records);
@@ -46,10 +46,9 @@ export async function addWaiting(run: Place, submission: WaitingSubmission): Pro
 export function waitingFor(run: Place): StoredWaiting[] {
   const folder = folderOf(run);
   const isAbandoned = (path: string) =>
-    path.endsWith(startedSuffix) &&
-    Date.now() - (statNow(path)?.ctimeMs ?? 0) > detachLimits.submitMs;
+    Date.now() - (statNow(claimOf(path))?.mtimeMs ?? Date.now()) > detachLimits.submitMs;
   return namesInSync(folder)
-    .filter((name) => /^\d.*\.json(?:\.started)?$/.test(name))
+    .filter((name) => /^\d.*\.json$/.test(name))
     .sort()
     .flatMap((name) => {
       const path = join(folder, name);
@@ -61,13 +60,22 @@ export function waitingFor(run: Place): StoredWaiting[] {
 /** Takes the oldest submission. Returns undefined if there is none, or if another process has taken it. */
 export async function takeWaiting(run: Place): Promise<StoredWaiting | undefined> {
   const [first] = waitingFor(run);
-  if (first === undefined || first.path.endsWith(startedSuffix)) return undefined;
-  const path = first.path + startedSuffix;
-  return rename(first.path, path).then(() => ({ ...first, path }), unlessGone);
+  if (first === undefined) return undefined;
+  try {
+    await writeFile(claimOf(first.path), "", { flag: "wx" });
+  } catch (error) {
+    if (/^E(?:EXIST|NOENT)$/.test(systemCodeOf(error) ?? "")) return undefined;
+    throw error;
+  }
+  // Another process may have run it and removed its claim since it was listed.
+  if (statNow(first.path) !== undefined) return first;
+  await removeWaiting(run, first);
+  return undefined;
 }
 
 export async function removeWaiting(run: Place, { path }: StoredWaiting): Promise<void> {
   await cleanUp(path);
+  await cleanUp(claimOf(path));
   await cleanUpIfEmpty(folderOf(run));
 }
 
