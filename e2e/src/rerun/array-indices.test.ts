@@ -79,8 +79,9 @@ it("names indices and sbatch's flags, and finds the run by its script", async ()
   const { acme, submit } = arrayProject("5,7", "echo printed by $ID; test $ID = 5 || kill -9 $$");
   const said = (await submit()).stderr.split("\n");
   expect(said).toEqual([
-    "acme: submitted indices 5,7 of job.sh",
-    expect.stringMatching(/results job.sh; .* cancel job.sh$/),
+    expect.stringMatching(
+      /^acme: submitted indices 5,7 of job.sh; .* results job.sh; .* cancel job.sh$/,
+    ),
     expect.stringMatching(/^acme: index 7 did not succeed; .* results job.sh$/),
   ]);
   const summary = (await acme.run("results", "job.sh")).stderr;

@@ -135,8 +135,7 @@ class SbatchCommand {
     const awaited = isBehindRun
       ? await this.#submitAfterRun(script, options, stored)
       : await this.#submit(script, options, stored);
-    const waits = (flags.wait || submission.directives.has("wait")) && !this.#typed.waited;
-    return waits && awaited !== undefined ? this.#wait(awaited) : 0;
+    return this.#waits && awaited !== undefined ? this.#wait(awaited) : 0;
   }
 
   /** @returns the exit code, which depends on this command's indices, and not on later submissions */
@@ -241,7 +240,7 @@ class SbatchCommand {
     );
     const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
     if (isComplete) this.#say(nothingToDoText(submitted, this.#submission, this.#warnsOfVariable));
-    else this.#say(submittedText(submitted), followText(await this.#runName()));
+    else await this.#saySubmitted(submittedText(submitted));
     const mail = run.job && beginMail(directives, jobName, run.job);
     if (mail) {
       await promisify(exec)(mail).catch(({ stderr }) =>
@@ -295,9 +294,8 @@ class SbatchCommand {
       });
     });
     const stands = job === undefined ? "" : `, for which job ${job} stands,`;
-    this.#say(
+    await this.#saySubmitted(
       `${text}${stands} will be submitted when its running indices have ended`,
-      followText(await this.#runName()),
     );
     // A plan also shows outdated results, which remain if the waiting command is refused.
     const unfinished = async () => {
@@ -326,6 +324,18 @@ class SbatchCommand {
     if (created !== undefined) await releaseOutcomeJob(created);
     process.stdout.write(`${job ?? folder}\n`);
     return [result, job] as const;
+  }
+
+  get #waits(): boolean {
+    const isAsked = this.#flags.wait === true || this.#submission.directives.has("wait");
+    return isAsked && this.#typed.waited === undefined;
+  }
+
+  /** Reports a submission. The size of its jobs takes one of the three lines, and the end of `--wait` another. */
+  async #saySubmitted(text: string): Promise<void> {
+    const follow = followText(await this.#runName());
+    if (this.#waits) this.#say(`${text}; ${follow}`);
+    else this.#say(text, follow);
   }
 
   #runName(): Promise<string> {
