@@ -46,7 +46,9 @@ function keyProblems(sources: readonly SourceFile[], described: readonly string[
     }
     for (const key of [...literal, ...(computed ?? [])]) read.add(key);
   }
-  return [...problems, ...differences([...read], described)];
+  // The keys of a batch system are described once for all systems.
+  const general = [...read].filter((key) => !key.startsWith("jobqueue.slurm."));
+  return [...problems, ...differences(general, described)];
 }
 
 function variableProblems(sources: readonly SourceFile[], described: readonly string[]): string[] {
