@@ -354,8 +354,10 @@ function goOnText(run: RunDescription, words: string): string {
   return `to resume: ${commandText("acme")} resume ${words}\n`;
 }
 
-const repeatText = ({ detached }: RunDescription): string =>
-  `to compute the rest: repeat your ${commandText("acme")} sbatch command${detached?.leftOut ? " without --only" : ""}\n`;
+function repeatText({ detached }: RunDescription): string {
+  const how = detached?.leftOut ? " without --only" : "";
+  return `to compute the rest: repeat your ${commandText("acme")} sbatch command${how}\n`;
+}
 
 function lookText(run: RunDescription, words: string): string {
   const acme = commandText("acme");

@@ -104,8 +104,10 @@ export function nothingToDoText(
   ].join("; ");
 }
 
-export const unfinishedText = (left: readonly IndexState[], run: string): string =>
-  `${left.length === 0 ? "the run has died" : `${namedIndices(left)} did not succeed`}; see ${runCommandText("results", run)}`;
+export function unfinishedText(left: readonly IndexState[], run: string): string {
+  const what = left.length === 0 ? "the run has died" : `${namedIndices(left)} did not succeed`;
+  return `${what}; see ${runCommandText("results", run)}`;
+}
 
 export function firstWarnings(
   { text, code, directives, args, files }: Submission,

@@ -1,3 +1,4 @@
+// Tests which changes of a list count as appended lines.
 import { hash } from "node:crypto";
 import { expect, it } from "vitest";
 import { continues } from "./grown-lists.js";

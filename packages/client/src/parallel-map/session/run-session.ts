@@ -40,7 +40,6 @@ import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { tidyRunFolders } from "../control/cleanup.js";
 import type { JobSize } from "../core/state.js";
-import type { DoneCalls } from "../dispatch/job-groups.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
@@ -83,7 +82,7 @@ export class RunSession {
   readonly done = new Map<number, WrittenResult>();
   /** The calls without a result that this session does not compute. `settled` has these and the done ones. */
   readonly leftOut: ReadonlySet<number>;
-  readonly settled: DoneCalls;
+  readonly settled: ReturnType<typeof settledCalls>;
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
   readonly #errors: ErrorFiles;
