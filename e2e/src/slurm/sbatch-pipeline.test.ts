@@ -137,6 +137,39 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     },
   );
 
+  it.for([
+    ["changes an input", "seq 4 6 > numbers", "4 5 6"],
+    ["deletes the outputs", "rm part* began*", "1 2 3"],
+  ] as const)("waits for --update if the step before %s", async ([, change, parts]) => {
+    const one = await pipeline("acme sbatch");
+    await one.submit();
+    await one.merged();
+    await one.folder.run(`sed -i '$s/.*/sleep 30; ${change}/' prepare.sh`);
+    await one.submit("--update");
+    expect(await one.merged()).toEqual([`afterany: ${parts}`, `afterok: ${parts}`]);
+  });
+
+  it("is not submitted if the outputs are gone", async () => {
+    const one = await pipeline("acme sbatch");
+    await one.submit();
+    await one.merged();
+    const refused = await one.folder.attempt("rm part2 began2; acme sbatch --parsable array.sh");
+    expect([refused.stdout, refused.stderr]).toEqual([
+      "",
+      expect.stringMatching(/index 2 .* is missing/),
+    ]);
+  });
+
+  it("can be cancelled and replaced at once, after an edit", async () => {
+    const one = await pipeline("acme sbatch", "hold1");
+    const job = await one.submit();
+    await one.nodeOf(1);
+    await one.folder.run(`scancel ${job}; sed -i /hold/d array.sh`);
+    await one.merged();
+    await one.submit();
+    expect(await one.merged()).toEqual(succeeded);
+  });
+
   it("waits again if it starts too early", async () => {
     const one = await pipeline("acme sbatch", "hold1");
     const job = await one.submit();

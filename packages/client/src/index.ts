@@ -124,6 +124,7 @@ export type {
 export { clientLimits } from "./limits.js";
 export { localResources } from "./local-size.js";
 export {
+  isJobReused,
   submissionOutcome,
   submitAfterRun,
   takesWaiting,
@@ -257,6 +258,7 @@ export { namesColumn, usesColumn } from "./parallel-map/inputs/used-columns.js";
 export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { whyScriptIsUnobserved } from "./parallel-map/rerun/observation.js";
+export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";
 export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";

@@ -5,11 +5,21 @@
 //   recorded; unlike `--hold`, that ends even if this process is killed.
 // - The run's processes keep its dependency current. If it still starts too early, it requeues itself.
 // - It exits with 0 only if the run has recorded that the submission succeeded.
+// - The step before a submission may outdate the results that it keeps. The job checks those last. It then
+//   fails, or with `--update` runs the command once more.
 import { execFile } from "node:child_process";
 import { join } from "node:path";
+import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { ParallelMap, storedShellRun, submissionOutcome } from "@acme/client";
+import {
+  isJobReused,
+  ParallelMap,
+  storedShellRun,
+  submissionOutcome,
+  submitAfterRun,
+  type WaitingSubmission,
+} from "@acme/client";
 import { loadConfig } from "@acme/config";
 import { shellQuote } from "@acme/runtime/text";
 import { OutcomeJobError } from "../errors.js";
@@ -70,6 +80,8 @@ function optionSets(directives: Directives): string[][] {
 export interface SubmittedWork {
   readonly isComplete: boolean;
   readonly keepsResults: boolean;
+  /** The command to run if the step before has outdated kept results. */
+  readonly update?: WaitingSubmission | undefined;
 }
 
 /**
@@ -81,14 +93,15 @@ export interface SubmittedWork {
 export async function submitOutcomeJob(
   { directives, jobName }: Submission,
   folder: string,
-  { isComplete, keepsResults }: SubmittedWork,
+  { isComplete, keepsResults, update }: SubmittedWork,
 ): Promise<string> {
   // The step before may change the inputs of kept results. Without worker jobs, this job has to wait for it.
   const checks = keepsResults && directives.has("dependency");
   const dependency = isComplete ? directives.get("dependency") : undefined;
   const node = loadConfig().get("jobqueue.slurm.node-path", undefined) ?? process.execPath;
   const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobWord, folder];
-  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${checks ? " --check" : ""}\n`;
+  const check = checks ? ` --check <<'END'\n${JSON.stringify(checkOf(update))}\nEND` : "";
+  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${check}\n`;
   // With `singleton`, the workers would wait for an earlier job of their name, which waits for them.
   const isSingleton = !isComplete && /singleton/i.test(directives.get("dependency") ?? "");
   const name = isSingleton ? `${jobName}.outcome` : jobName;
@@ -118,14 +131,20 @@ export async function submitOutcomeJob(
   throw new OutcomeJobError(complaintOf(refusal), refusal);
 }
 
-/** Lets the job start as soon as its dependency is met. */
-export async function releaseOutcomeJob(job: string): Promise<void> {
+/**
+ * Lets the job start as soon as its dependency is met.
+ *
+ * @param isQuiet - true if the job may have started already
+ */
+export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<void> {
   const { id, clusters } = placeOf(job);
-  await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch((error) =>
-    say(
-      `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
-        `even if the run does: ${complaintOf(error)}`,
-    ),
+  await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
+    (error) =>
+      isQuiet ||
+      say(
+        `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
+          `even if the run does: ${complaintOf(error)}`,
+      ),
   );
 }
 
@@ -142,31 +161,64 @@ const usualCauses = {
   died: "the run has died",
 };
 
+/** What the job reads from standard input with `--check`. */
+interface Check {
+  readonly update?: WaitingSubmission;
+  /** The variables of that command whose values the job inherits. Sites may archive scripts, but not secrets. */
+  readonly inherited?: readonly string[];
+}
+
+function checkOf(update: WaitingSubmission | undefined): Check {
+  if (update === undefined) return {};
+  const isReplaced = (name: string) => /^(?:SBATCH_|SLURM_|SCANCEL_|TMPDIR$|HOSTNAME$)/.test(name);
+  const env = Object.fromEntries(Object.entries(update.env).filter(([name]) => isReplaced(name)));
+  return { update: { ...update, env }, inherited: Object.keys(update.env) };
+}
+
 /** Runs inside the job. @returns its exit code */
-export async function runOutcomeJob([folder = "", check]: readonly string[]): Promise<number> {
+export async function runOutcomeJob([folder = "", checks]: readonly string[]): Promise<number> {
+  const check = checks === undefined ? undefined : ((await json(process.stdin)) as Check);
   const id = process.env.SLURM_JOB_ID ?? "";
+  for (let hasUpdated = await isJobReused(folder, id); ; hasUpdated = true) {
+    const outcome = await settledOutcome(folder, id);
+    if (outcome.state === "open") return requeue(id, outcome.jobs);
+    if (outcome.state !== "done") return fail(id, outcome.cause ?? usualCauses[outcome.state]);
+    const change = check && (await whyOutdated(folder, hasUpdated));
+    if (change === undefined) break;
+    if (check?.update === undefined || hasUpdated)
+      return fail(id, `${change} after the submission; submit it again with --update`);
+    const { update, inherited = [] } = check;
+    const env = Object.fromEntries(inherited.map((name) => [name, process.env[name]]));
+    await submitAfterRun(folder, { ...update, env: { ...env, ...update.env }, outcomeJob: id });
+  }
+  say(`job ${id} succeeds`);
+  return 0;
+}
+
+function fail(id: string, cause: string): number {
+  say(`job ${id} fails: ${cause}`);
+  return 1;
+}
+
+/** Waits a little for an open run without a job, which is just ending or is between two of its jobs. */
+async function settledOutcome(folder: string, id: string) {
   const untilMs = performance.now() + sbatchLimits.outcomeWaitMs;
   let outcome = await submissionOutcome(folder, id);
-  // Without a job, the run is just ending, or is between two of its jobs.
   while (outcome.state === "open" && outcome.jobs.length === 0 && performance.now() < untilMs) {
     await sleep(sbatchLimits.outcomePollMs);
     outcome = await submissionOutcome(folder, id);
   }
-  if (outcome.state === "open") return requeue(id, outcome.jobs);
-  const cause =
-    outcome.state === "done"
-      ? check && (await whyOutdated(folder))
-      : (outcome.cause ?? usualCauses[outcome.state]);
-  say(cause ? `job ${id} fails: ${cause}` : `job ${id} succeeds`);
-  return cause ? 1 : 0;
+  return outcome;
 }
 
-async function whyOutdated(folder: string): Promise<string | undefined> {
-  const { outdated } = await (await ParallelMap.open(folder)).plan();
-  // Results that an update has already invalidated belong to indices that `--only` has left out.
+async function whyOutdated(folder: string, hasUpdated: boolean): Promise<string | undefined> {
+  const { outdated } = await (await ParallelMap.open(folder)).plan({
+    resume: { needsOutputs: true },
+  });
+  // Results that another update has invalidated belong to indices that `--only` has left out.
   const done = await (await storedShellRun(folder, undefined))?.doneCalls();
-  const first = outdated.find(({ calls }) => calls.some((id) => done?.has(id)));
-  return first && `${first.reason} after the submission; submit it again with --update`;
+  const first = outdated.find(({ calls }) => hasUpdated || calls.some((id) => done?.has(id)));
+  return first?.reason;
 }
 
 /** @returns the exit code, which counts only if SLURM has refused */

@@ -14,6 +14,7 @@ import {
   submitAfterRun,
   takesWaiting,
   type UpdatePlan,
+  type WaitingSubmission,
   waitForRun,
 } from "@acme/client";
 import { indicesName } from "@acme/runtime/text";
@@ -45,6 +46,7 @@ import {
   followText,
   nothingToDoText,
   say,
+  stepBeforeWarning,
   submittedText,
   thenWarning,
   translation,
@@ -55,14 +57,20 @@ import { whyJobPerCall } from "./script-habits.js";
 import { variableNotes } from "./script-variables.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
-/** The only word after `acme sbatch` when a submission has waited for the run. It is then on standard input. */
+/** The first word after `acme sbatch` when a stored command runs. The command is on standard input. */
 const waitedWord = "--waited";
 
 /** A command as it was typed. */
 interface Typed {
   readonly words: readonly string[];
-  /** Set if the command has waited for the run: the script at that time in base64, and the job that it printed. */
-  readonly waited?: { readonly script: string; readonly outcomeJob: string | undefined };
+  /** Set if the command was stored, to run after the run or after the step before it. */
+  readonly waited?: {
+    /** The script at that time, in base64. */
+    readonly script: string;
+    readonly isDependencyMet: boolean;
+  };
+  /** The job that a stored command has printed. */
+  readonly outcomeJob?: string | undefined;
 }
 
 type StoredRun = Awaited<ReturnType<typeof storedShellRun>>;
@@ -82,8 +90,13 @@ interface Underway {
  */
 export async function sbatchCommand(words: readonly string[]): Promise<number> {
   if (words[0] === outcomeJobWord) return runOutcomeJob(words.slice(1));
-  const typed = words[0] === waitedWord ? ((await json(process.stdin)) as Typed) : { words };
-  return new SbatchCommand(typed).run();
+  if (words[0] !== waitedWord) return new SbatchCommand({ words }).run();
+  const [, outcomeJob] = words;
+  try {
+    return await new SbatchCommand({ ...((await json(process.stdin)) as Typed), outcomeJob }).run();
+  } finally {
+    if (outcomeJob !== undefined) await releaseOutcomeJob(outcomeJob, true);
+  }
 }
 
 class SbatchCommand {
@@ -102,6 +115,7 @@ class SbatchCommand {
   constructor(typed: Typed) {
     const script = typed.waited && Buffer.from(typed.waited.script, "base64");
     const { flags, submission } = readWords(typed.words, script);
+    if (typed.waited?.isDependencyMet) submission.directives.delete("dependency");
     this.#typed = typed;
     this.#flags = flags;
     this.#submission = submission;
@@ -173,7 +187,8 @@ class SbatchCommand {
   ) {
     const { acceptNewCode, update } = this.#flags;
     const { indices, pmap } = await this.#mapOf(script, stored);
-    const resume = { acceptNewCode, isRepeat: !update, redo };
+    const needsOutputs = this.#submission.directives.has("parsable");
+    const resume = { acceptNewCode, isRepeat: !update, redo, needsOutputs };
     const plan = stored && (await pmap.plan({ ...options, resume }));
     const states = indexStates(indices, plan, { own: ownIndices(this.#submission), isOnly });
     if (isOnly) refuseRedoOutside(states, redo ?? []);
@@ -205,7 +220,7 @@ class SbatchCommand {
     options: DetachOptions,
     stored: StoredRun,
   ): Promise<Underway | undefined> {
-    const { acceptNewCode, redo, dryRun, local, then } = this.#flags;
+    const { update, redo, dryRun, local, then } = this.#flags;
     const { directives, jobName } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#typed.waited !== undefined;
@@ -218,7 +233,7 @@ class SbatchCommand {
     if (dryRun) {
       if (whyJobPerCall) say(`each index gets a job of its own, because ${whyJobPerCall}`);
       for (const line of translation(script, states, options)) say(line);
-      await pmap.compute({ ...options, resume: { plan: true, acceptNewCode, redo } });
+      await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
     }
     const refusal = await this.#refusal(stored, plan, states);
@@ -234,7 +249,12 @@ class SbatchCommand {
       thenCommand,
     };
     const only = isOnly ? states.flatMap(({ isOwn }, at) => (isOwn ? at : [])) : undefined;
-    const work = { isComplete, keepsResults: (plan?.kept ?? 0) > 0 };
+    const keepsResults = (plan?.kept ?? 0) > 0;
+    const work = { isComplete, keepsResults, update: update ? this.#stored(true) : undefined };
+    if (keepsResults && directives.has("dependency")) {
+      for (const text of stepBeforeWarning(plan, directives.has("parsable")))
+        say(`WARNING: ${text}`);
+    }
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detached, script: { outcomeJob, only } }),
     );
@@ -261,7 +281,6 @@ class SbatchCommand {
     stored: NonNullable<StoredRun>,
   ): Promise<Underway> {
     const { update, redo, acceptNewCode } = this.#flags;
-    const { bytes } = this.#submission;
     if (script.identity !== stored.script?.identity && !update && !acceptNewCode) {
       throw new MapUsageError(
         `the run in ${this.#folder} has not ended, and has another script, range or variables. Give ` +
@@ -280,22 +299,14 @@ class SbatchCommand {
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
     if (refusal !== undefined) say(`WARNING: ${laterRefusalText(refusal.reasons)}`);
-    const text = `${indicesName(ownIndices(this.#submission))} of ${this.#name}`;
-    const work = { isComplete: false, keepsResults: true };
-    const [, job] = await this.#withOutcomeJob(work, (outcomeJob) => {
-      const waited = { script: bytes.toString("base64"), outcomeJob };
-      return submitAfterRun(resolve(this.#folder), {
-        text,
-        command: [process.execPath, process.argv[1] ?? "", "sbatch", waitedWord],
-        input: JSON.stringify({ words: this.#typed.words, waited } satisfies Typed),
-        cwd: process.cwd(),
-        env: this.#env,
-        outcomeJob,
-      });
-    });
+    const waiting = this.#stored(false);
+    const work = { isComplete: false, keepsResults: true, isHeld: true };
+    const [, job] = await this.#withOutcomeJob(work, (outcomeJob) =>
+      submitAfterRun(resolve(this.#folder), { ...waiting, outcomeJob }),
+    );
     const stands = job === undefined ? "" : `, for which job ${job} stands,`;
     await this.#saySubmitted(
-      `${text}${stands} will be submitted when its running indices have ended`,
+      `${waiting.text}${stands} will be submitted when its running indices have ended`,
     );
     // A plan also shows outdated results, which remain if the waiting command is refused.
     const unfinished = async () => {
@@ -307,21 +318,35 @@ class SbatchCommand {
     return { hasCalls: true, mayBeRefused: true, unfinished };
   }
 
+  /** Returns this command in the form in which another process can run it later. */
+  #stored(isDependencyMet: boolean): WaitingSubmission {
+    const waited = { script: this.#submission.bytes.toString("base64"), isDependencyMet };
+    return {
+      text: `${indicesName(ownIndices(this.#submission))} of ${this.#name}`,
+      command: [process.execPath, process.argv[1] ?? "", "sbatch", waitedWord],
+      input: JSON.stringify({ words: this.#typed.words, waited } satisfies Typed),
+      cwd: process.cwd(),
+      env: this.#env,
+      outcomeJob: undefined,
+    };
+  }
+
   /** Submits the job of `--parsable` around another submission, and prints it or else the run folder. */
   async #withOutcomeJob<T>(
-    work: SubmittedWork,
+    work: SubmittedWork & { readonly isHeld?: boolean },
     submit: (outcomeJob: string | undefined) => Promise<T>,
   ) {
     const { waited } = this.#typed;
     const folder = resolve(this.#folder);
     const isNew = waited === undefined && this.#submission.directives.has("parsable");
     const created = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
-    const job = created ?? waited?.outcomeJob;
+    const job = created ?? this.#typed.outcomeJob;
     const result = await submit(job).catch(async (error: unknown) => {
       if (created !== undefined) await cancelOutcomeJob(created);
       throw error;
     });
-    if (created !== undefined) await releaseOutcomeJob(created);
+    // A waiting command releases its job when it runs. Starting before that would cost the job a requeue.
+    if (created !== undefined && !work.isHeld) await releaseOutcomeJob(created);
     process.stdout.write(`${job ?? folder}\n`);
     return [result, job] as const;
   }

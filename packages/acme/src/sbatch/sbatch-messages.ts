@@ -51,6 +51,17 @@ const unobservedIn = (plan: UpdatePlan | undefined): string[] =>
     text.includes("not observed") ? `not checked: ${text}` : [],
   );
 
+/** For a submission with `--dependency` that keeps results, whose inputs the earlier job may still change. */
+export function stepBeforeWarning(plan: UpdatePlan | undefined, isParsable: boolean): string[] {
+  const head = "results are kept even if the job of --dependency changes their inputs";
+  if (!isParsable)
+    return [`${head}: repeat this after that job, or give --parsable, whose job checks them`];
+  if (unobservedIn(plan).length === 0) return [];
+  return [
+    `${head} that acme cannot observe: declare those with --needs, or give a new --output-dir`,
+  ];
+}
+
 const withAction = (states: readonly IndexState[], wanted: IndexState["action"]) =>
   states.filter(({ action }) => action === wanted);
 

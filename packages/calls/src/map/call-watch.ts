@@ -192,16 +192,17 @@ export class CallWatch implements CallFiles {
       ? nativeFiles(records, this.#rules)
       : { ...noNativeFiles, gaps: [observationOff] };
     this.#isFullyObserved = files.gaps.length === 0;
+    const own = files.wrote.filter((path) => !logs.includes(path));
     this.#reported = nonEmpty({
       reads: [...files.reads, ...files.rewritten],
-      wrote: [...new Set([...files.wrote, ...logs.filter((path) => !path.startsWith("/dev/"))])],
+      wrote: [...new Set([...own, ...logs.filter((path) => !path.startsWith("/dev/"))])],
       changed: files.fresh,
       gaps: this.#task.newGaps(files.gaps),
     });
     // A first attempt without any file needs no record.
     const isRecorded = this.#rules.replaces || Object.keys(this.#reported).length > 0;
-    if (isRecorded && this.#isFullyObserved && files.wrote.every((path) => logs.includes(path))) {
-      this.#reported = { ...this.#reported, wroteOnlyLogs: true };
+    if (isRecorded && this.#isFullyObserved) {
+      this.#reported = { ...this.#reported, fileCount: own.length };
     }
   }
 

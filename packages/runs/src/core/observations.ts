@@ -19,8 +19,11 @@ export interface ObservedCall {
   readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
   /** The files that the call wrote or may have written. */
   readonly outputs: string[];
-  /** Whether the call has left files besides its logs, in this revision or in the one whose work it skipped. */
-  readonly hasFiles: boolean;
+  /**
+   * The files besides its logs that a program has left, in this revision or in the one whose work it skipped.
+   * Undefined if it was not fully observed.
+   */
+  readonly files: readonly string[] | undefined;
 }
 
 /** The calls during which a file changed. */
@@ -36,8 +39,9 @@ interface Changes {
  * its work, as in `[ -e out ] && exit`. Its files are then as old as the inputs that it read before.
  */
 function nextRevision(before: ObservedCall | undefined, line: FilesLine): ObservedCall {
-  const { revision, reads = [], wroteOnlyLogs = false } = line;
-  const hasSkipped = wroteOnlyLogs && before?.hasFiles === true;
+  const { revision, reads = [], wrote = [], fileCount } = line;
+  const hasSkipped = fileCount === 0 && before !== undefined && before.files?.length !== 0;
+  const files = fileCount === undefined ? undefined : wrote.slice(0, fileCount);
   const reread = new Set(reads.map(([path]) => path));
   return {
     revision,
@@ -45,7 +49,7 @@ function nextRevision(before: ObservedCall | undefined, line: FilesLine): Observ
     reads: hasSkipped ? before.reads.filter(([path]) => !reread.has(path)) : [],
     lasting: [],
     outputs: [],
-    hasFiles: hasSkipped || !wroteOnlyLogs,
+    files: hasSkipped ? before.files : files,
   };
 }
 

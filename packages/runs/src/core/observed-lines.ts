@@ -50,8 +50,8 @@ export interface FilesLine extends OfCall {
   readonly environment?: PythonEnvironment | undefined;
   /** Files that the call is known to have written. */
   readonly wrote?: readonly string[];
-  /** Set if a fully observed program has written no file of the user's but its logs. */
-  readonly wroteOnlyLogs?: true;
+  /** For a fully observed program, how many of those are not its logs. They come first. */
+  readonly fileCount?: number;
   /** Files that were created while the call ran. */
   readonly appeared?: readonly string[];
   /** Files that changed while the call ran, whether or not the call changed them. */

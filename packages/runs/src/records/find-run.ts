@@ -52,7 +52,9 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
       const isFile = existsSync(folder);
       throw new NoRunError(
         folder,
-        isFile ? "is a file: give the run folder that it is in" : "there is no such folder",
+        isFile
+          ? "is a file: give the run folder that it is in, or a script that has a run"
+          : "there is no such folder",
       );
     }
     const there = names === "" ? "" : ` of ${name}, only of ${names}`;

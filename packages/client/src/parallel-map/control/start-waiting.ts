@@ -23,10 +23,16 @@ export async function startWaiting(run: Pick<Submission, "records">): Promise<vo
   }
 }
 
-async function outputOf({ command, input, cwd, env }: WaitingSubmission): Promise<string> {
+async function outputOf({
+  command,
+  input,
+  cwd,
+  env,
+  outcomeJob,
+}: WaitingSubmission): Promise<string> {
   const [program = "", ...args] = command;
   // Its own session, so that Ctrl-C of a process that waits for the run does not interrupt it.
-  const child = spawn(program, args, {
+  const child = spawn(program, outcomeJob === undefined ? args : [...args, outcomeJob], {
     cwd,
     env,
     detached: true,

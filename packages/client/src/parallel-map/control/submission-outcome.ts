@@ -6,7 +6,7 @@ import { earlierEndPath, type RunEnd, read, readJson } from "../status/records.j
 import { hasEnded, jobsOf, statusOf } from "../status/status.js";
 import { submissionIn } from "../status/submission.js";
 import { addWaiting, type WaitingSubmission, waitingFor } from "../status/waiting-submissions.js";
-import { endOf, endRun } from "./end-run.js";
+import { cancelRun, dueEnd, endOf, endRun } from "./end-run.js";
 import { startWaiting } from "./start-waiting.js";
 
 const pathsIn = async (folder: string): Promise<RunPaths> => (await findRun(folder, {})).paths;
@@ -15,7 +15,11 @@ const pathsIn = async (folder: string): Promise<RunPaths> => (await findRun(fold
 export async function takesWaiting(folder: string): Promise<boolean> {
   const run = submissionIn(await pathsIn(folder));
   if (!run?.startsWaiting || run.otherOwner !== undefined) return false;
-  return !hasEnded(await statusOf(run));
+  if (hasEnded(await statusOf(run))) return false;
+  // That query may be the first to show that the user has just cancelled the run's outcome job.
+  if (dueEnd(run)?.state !== "cancelled" || waitingFor(run).length > 0) return true;
+  await cancelRun(folder);
+  return false;
 }
 
 /** @internal Lets a submission wait until the run has ended. Its outcome job waits too. */
@@ -62,4 +66,9 @@ export async function submissionOutcome(folder: string, jobId: string): Promise<
   if (isCurrent && status) return endOf(status);
   await startWaiting(paths);
   return { state: "open", jobs: [] };
+}
+
+/** @internal Whether the run has been submitted again since a submission of this outcome job has ended. */
+export async function isJobReused(folder: string, jobId: string): Promise<boolean> {
+  return readJson(earlierEndPath(await pathsIn(folder), jobId)) !== undefined;
 }

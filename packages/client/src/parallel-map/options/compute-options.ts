@@ -327,6 +327,8 @@ export interface ResumeOptions {
   readonly redo?: readonly number[] | undefined;
   /** @internal With `update` or `plan`: keeps results with a warning if only a newly found file has changed. */
   readonly isRepeat?: boolean | undefined;
+  /** @internal Outdates a program's result if all files that it wrote are gone, because a later job needs them. */
+  readonly needsOutputs?: boolean | undefined;
 }
 
 /** How the results of a map are stored; see {@link ComputeMapOptions.output}. */

@@ -24,6 +24,7 @@ import {
   statOf,
   taskIdAt,
 } from "@acme/runs";
+import { existsNow } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
@@ -124,13 +125,36 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
     },
     ofMap: {
       groupsAt: dependencies.groupsAt,
-      missingProducts: dependencies.missingProducts(hasResult),
+      missingProducts: new Map([
+        ...lostOutputs(request, isIgnored),
+        ...dependencies.missingProducts(hasResult),
+      ]),
       products,
       shown: (path) => shownPath(path, map.cwd),
       spell: (option) => options[option],
       named,
     },
   };
+}
+
+/**
+ * Returns a message, by position, for each call that has lost all files that it was seen to write. People delete
+ * some outputs on purpose, such as large intermediate files.
+ */
+function lostOutputs(
+  { map, calls, results, observations }: FilesRequest,
+  isIgnored: FileFacts["isIgnored"],
+): Map<number, string> {
+  const lost = new Map<number, string>();
+  for (let at = 0; map.options.resume?.needsOutputs && at < map.inputs.count; at++) {
+    const id = taskIdAt(calls, at);
+    const { files = [] } = observations.of(id, results.get(id)?.revision ?? -1) ?? {};
+    const own = files.filter((path) => !observations.commonOutputs.has(path));
+    const first = own.find((path) => !isIgnored(path));
+    if (first === undefined || own.some(existsNow)) continue;
+    lost.set(at, `${shownPath(first, map.cwd)} is missing`);
+  }
+  return lost;
 }
 
 /**

@@ -20,6 +20,7 @@ export interface WaitingSubmission {
   readonly input: string;
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The job that stands for it, which becomes the last word of the command. */
   readonly outcomeJob: string | undefined;
 }
 
