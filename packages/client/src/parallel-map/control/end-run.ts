@@ -233,7 +233,7 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
   if (run === undefined) {
     throw new NoRunError(
       paths.folder,
-      "is not detached: stop the process that computes it instead",
+      "is not detached at present: if a process computes it, stop that instead",
     );
   }
   const waiting = waitingFor(run);
