@@ -161,6 +161,8 @@ export interface NativeRecords {
   /** The environment of the process, which says where its temporary files and caches are. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly times: { readonly startMs: number; readonly endMs: number };
+  /** Further folders that hold the user's files, even below /tmp or /usr: those of a Python function. */
+  readonly project?: readonly string[] | undefined;
 }
 
 /** @internal Records what one call does with files. */

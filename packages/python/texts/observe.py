@@ -259,7 +259,7 @@ class Reports:
             return {}
         if reads:
             self._observer.caches.note_unplaced(reads, self._observer.places)
-        return {"records": text, "times": self._times()}
+        return {"records": text, "times": self._times(), "project": self._observer.places.project}
 
     def _times(self) -> dict[str, float]:
         return {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}

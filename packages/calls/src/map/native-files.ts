@@ -42,11 +42,12 @@ export const noNativeFiles: NativeFiles = {
 let latest: { key: string; userFiles: UserFiles; freshFiles: FreshFiles } | undefined;
 
 export function nativeFiles(records: NativeRecords, rules: NativeRules): NativeFiles {
-  const { text, unavailable, env, times } = records;
+  const { text, unavailable, env, times, project = [] } = records;
   if (unavailable !== undefined) return { ...noNativeFiles, gaps: [unavailable] };
-  const key = `${rules.lookedMs} ${rules.folder}`;
+  const key = [rules.lookedMs, rules.folder, ...project].join("\0");
   if (latest?.key !== key) {
-    latest = { key, userFiles: new UserFiles(rules.cwd, env), freshFiles: new FreshFiles() };
+    const userFiles = new UserFiles([rules.cwd, ...project], env);
+    latest = { key, userFiles, freshFiles: new FreshFiles() };
   }
   const { userFiles, freshFiles } = latest;
   const mostPaths = rules.nativePaths ?? 0;

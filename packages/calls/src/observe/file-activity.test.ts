@@ -22,7 +22,7 @@ function activityOf(context: TestContext, script: string, mostPaths = 100) {
   const start = new ObservedStart({ program: "sh", folder, env });
   execFileSync("sh", ["-ec", script], { cwd: folder, env: { ...env, ...start.variables } });
   const { text, times } = start.close();
-  const userFiles = new UserFiles(folder, env);
+  const userFiles = new UserFiles([folder], env);
   const { reads, rewritten, writes, gaps } = fileActivity(text, { userFiles, mostPaths, ...times });
   const shown = ({ path, stats }: FileVersionRead) =>
     relative(folder, path) + (stats.size < 0 ? "?" : "");

@@ -91,8 +91,11 @@ export class ObservedStart {
   }
 
   /** Describes records that the program has taken from the file itself. */
-  relayed(text: string, times: NativeRecords["times"] | undefined): NativeRecords {
-    return { text, env: this.#env, times: times ?? this.#records().times };
+  relayed(
+    text: string,
+    { times, project }: Partial<Pick<NativeRecords, "times" | "project">>,
+  ): NativeRecords {
+    return { text, env: this.#env, times: times ?? this.#records().times, project };
   }
 
   /** Ends the observation, and returns its records. */

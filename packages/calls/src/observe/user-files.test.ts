@@ -26,7 +26,7 @@ symlinkSync("node-v20.1.0", join(root, "current"));
 const absolute = (path: string) => resolve(root, path.replace(/^~/, homedir()));
 
 describe("UserFiles", () => {
-  const files = new UserFiles(project, {
+  const files = new UserFiles([project], {
     MODULEPATH: `/apps/modules:/apps/more`,
     PATH: "/lab/bin",
   });
@@ -47,13 +47,13 @@ describe("UserFiles", () => {
   ])("counts %s", (path) => expect(files.has(absolute(path))).toBe(true));
 
   it("counts the project's folders if the project is itself a virtual environment", () => {
-    const inVenv = new UserFiles(join(project, "venv"), {});
+    const inVenv = new UserFiles([join(project, "venv")], {});
     expect(inVenv.has(join(project, "venv/bin/mine.sh"))).toBe(true);
     expect(inVenv.has(join(project, "venv/lib/python3.11/site-packages/a.py"))).toBe(false);
   });
 
   it("counts data in a scratch folder that also serves as TMPDIR", () => {
-    const scratch = new UserFiles("/lab/project", { TMPDIR: "/scratch/ada" });
+    const scratch = new UserFiles(["/lab/project"], { TMPDIR: "/scratch/ada" });
     const names = ["a.fa", "reads/a.fq", "tmp.x1/a", "RtmpAb/a"];
     const counted = names.filter((name) => scratch.has(`/scratch/ada/${name}`));
     expect(counted).toEqual(["a.fa", "reads/a.fq"]);
@@ -100,7 +100,7 @@ print(*filter(places.Places([sys.argv[1]]).is_users_data, sys.argv[2:]), sep="\\
         env: { ...env, PATH: process.env.PATH, HOME: homedir() },
         encoding: "utf8",
       });
-      const ours = new UserFiles(folder, env);
+      const ours = new UserFiles([folder], env);
       expect(paths.filter((path) => ours.has(path))).toEqual(ofPython.trim().split("\n"));
     },
   );

@@ -119,12 +119,12 @@ export class UserFiles {
   readonly #isUsersFolder = new Map<string, boolean>();
   readonly #isInstallation = new Map<string, boolean>();
 
-  /** @param project - the folder in which the map was started */
-  constructor(project: string, env: Environment) {
+  /** @param project - the folder in which the map was started, and those of its function */
+  constructor(project: readonly string[], env: Environment) {
     lists ??= readPlaceLists();
     const valuesOf = (names: readonly string[]) =>
       names.flatMap((name) => env[name]?.split(":") ?? []).filter((one) => one.startsWith("/"));
-    this.#project = prefixesOf([project]);
+    this.#project = prefixesOf(project);
     this.#foreign = prefixesOf([
       ...lists.systemFolders,
       ...systemFolders,

@@ -335,7 +335,7 @@ class SlotProcess implements ObservedProcess {
     // Python passes on the library's records after each call, unless it runs without the library.
     const native =
       files?.records !== undefined
-        ? this.#observed?.relayed(files.records, files.times)
+        ? this.#observed?.relayed(files.records, files)
         : isImport
           ? this.#observed?.read()
           : undefined;

@@ -56,6 +56,8 @@ interface ProcessFiles {
   }[];
   /** The records of the preloaded library that concern the user's files. Always present after the import. */
   readonly records?: string;
+  /** The folders that certainly hold the user's files. Present together with `records`. */
+  readonly project?: readonly string[];
   /** When the request began and ended. Present only together with `reads` or `records`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
