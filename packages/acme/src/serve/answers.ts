@@ -18,9 +18,21 @@ export class Answers {
 
   /** Resolves once the line is in the pipe, so that a slow reader holds up a fast writer. */
   write(line: object): Promise<void> {
-    return new Promise((resolve) =>
-      this.#stream.write(`${JSON.stringify(line)}\n`, () => resolve()),
-    );
+    return new Promise((resolve) => {
+      this.#stream.write(`${JSON.stringify(line)}\n`, () => resolve());
+      this.#stream.uncork();
+    });
+  }
+
+  /** Collects the small events of one turn in one write, since each write wakes the reader. */
+  async #gather(event: ServeEvent): Promise<void> {
+    const stream = this.#stream;
+    if (stream.writableLength >= commandLimits.servedPieceBytes) return this.write(event);
+    if (stream.writableCorked === 0) {
+      stream.cork();
+      setImmediate(() => stream.uncork());
+    }
+    stream.write(`${JSON.stringify(event)}\n`);
   }
 
   tell(event: ServeEvent): Promise<void> {
@@ -31,11 +43,11 @@ export class Answers {
     const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
     const { servedPieceBytes } = commandLimits;
     for (let at = 0; at < bytes.length; at += servedPieceBytes) {
-      await this.tell({
+      await this.#gather({
         event: "bytes",
         base64: bytes.toString("base64", at, at + servedPieceBytes),
       });
     }
-    await this.tell({ event: "value", ...facts });
+    await this.#gather({ event: "value", ...facts });
   }
 }

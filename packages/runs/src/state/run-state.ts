@@ -8,11 +8,13 @@
 
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { crc32 } from "node:zlib";
 import { statCached, statNow, unlessGone } from "@acme/runtime/files";
 import { HeldResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
 import type { ResultFacts } from "../core/plan-types.js";
+import { readStart } from "../files/frame-files.js";
 import {
   checksum,
   describeResult,
@@ -76,6 +78,8 @@ export interface FileChecks {
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
   readonly trustsUnsynced?: boolean;
+  /** Reads small files synchronously, which is faster unless many are checked at once. */
+  readonly blocking?: boolean;
 }
 
 type Found = { readonly result?: StoredResult; readonly broken?: BrokenFile };
@@ -246,7 +250,9 @@ export class RunState {
     const path = join(folder, file);
     const told = done?.file === file ? done : undefined;
     if (told?.bytes === stats.size) {
-      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await checksum(path) : told.crc32;
+      const isQuick = checks.blocking && stats.size <= storageLimits.smallBytes;
+      const read = () => (isQuick ? crc32(readStart(path).bytes) : checksum(path));
+      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await read() : told.crc32;
       if (sum === told.crc32) return { result: this.#resultOf(told, "payload", folder) };
       return { broken: { path, problem: "checksum", bytes: told.bytes } };
     }
