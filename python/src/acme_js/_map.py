@@ -200,7 +200,11 @@ class ParallelMap:
         if pickled.found.users_modules.are_outdated():
             pickled = PickledMap(self.func, self._name, calls, _initializer(given))
         pickled.request["pickled"]["warningFilters"] = program("warned").filters()
-        pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
+        place = self._place(given)
+        # A folder that does not exist yet holds no run of an earlier release.
+        folder = place.get("outputDir")
+        if folder and os.path.exists(os.path.abspath(os.path.expanduser(folder))):
+            pickled.continue_from(connection.ask({"op": "stored", **place}, Display()))
         return pickled
 
     def _place(self, given: dict[str, Any]) -> dict[str, Any]:
