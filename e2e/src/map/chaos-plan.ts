@@ -32,7 +32,8 @@ export function namedPoints(): Chaos[] {
     // Names that are flushed together, and the middle of a batch where others have theirs already.
     ...points("worker", ["open", "fsync"], ["chaotic_payload/"]),
     ...points("worker", ["link", "unlink"], ["chaotic_152.h5", "chaotic_153.h5"]),
-    ...points("client", ["open", "fsync", "link"], ["run.json", "owner-1.json"]),
+    ...points("client", ["open", "link"], ["run.json", "owner-1.json"]),
+    ...points("client", ["fsync"], ["run.json"]),
     ...points("client", ["link"], ["chaotic.h5"]),
     ...points("client", ["write", "fsync"], ["manifest.ndjson"]),
     ...points("client", ["rename"], ["code-", "inputs.msgpack", "chaotic.h5", "provenance.json"]),

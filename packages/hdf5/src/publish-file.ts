@@ -16,6 +16,7 @@ import {
   afterCall,
   backgroundCalls,
   blockingCalls,
+  blockingExceptFlushes,
   type FileCalls,
   type FlushedFile,
   flushingAhead,
@@ -32,8 +33,8 @@ export interface PublishOptions {
   /** Whether to replace an existing file. Default false: the existing file is kept. */
   readonly replace?: boolean;
   /**
-   * Whether to use synchronous I/O, which is several times cheaper for small files if the thread has
-   * nothing else to do. Default false.
+   * Whether to use synchronous I/O except for flushes, which is several times cheaper for small files.
+   * Default false.
    */
   readonly blocking?: boolean;
   /**
@@ -139,7 +140,7 @@ async function publishParts(
 ): Promise<PublishedFile> {
   const { attempt = 0, replace = false, blocking = false } = options;
   const { syncsFile = true, syncsFolder = syncsFile } = options;
-  const calls = blocking ? blockingCalls : backgroundCalls;
+  const calls = blocking ? blockingExceptFlushes : backgroundCalls;
   const temporary = await openTemporary(path, attempt, calls);
   try {
     const written = await writeAndClose(temporary.handle, parts, options);

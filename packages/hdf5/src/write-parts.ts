@@ -14,6 +14,7 @@ import {
   writevSync,
 } from "node:fs";
 import { link, open, rename, stat, unlink } from "node:fs/promises";
+import { promisify } from "node:util";
 import { crc32 } from "node:zlib";
 import { copyInKernel } from "@acme/runtime";
 import type { Part } from "./file-body.js";
@@ -259,6 +260,15 @@ export const blockingCalls: FileCalls<FlushedFile> = {
   rename: renameSync,
   unlink: unlinkSync,
   stat: (path) => statSync(path, { bigint: true }),
+};
+
+/** Blocks except for flushes, which are the slow part and are cheaper if they overlap. */
+export const blockingExceptFlushes: FileCalls = {
+  ...blockingCalls,
+  open: (path, flags) => {
+    const handle = blockingCalls.open(path, flags) as FlushedFile;
+    return { ...handle, sync: promisify(handle.syncBeside) };
+  },
 };
 
 function writerFrom(fd: number, start: number): Pick<OpenFile, "writev"> {

@@ -122,6 +122,9 @@ export {
 } from "./records/project-move.js";
 export {
   earlierAttributes,
+  type GitState,
+  gitAttributes,
+  gitStateOf,
   provenanceAttributes,
   type SessionFacts,
   type SessionStart,

@@ -44,8 +44,9 @@ export async function beginContainer(
 ): Promise<void> {
   const { container } = content.paths;
   const { tree } = await containerTree({ ...content, results: undefined }, "begun");
-  if (!(await publishFile(container, tree, { after })).published)
-    throw new OutputExistsError(container);
+  // The name need not survive a power failure: whoever finds the run unfinished writes the container anew.
+  const { published } = await publishFile(container, tree, { after, syncsFolder: false });
+  if (!published) throw new OutputExistsError(container);
 }
 
 /** Rewrites the container of an unfinished run, with links to the results so far. */

@@ -2,7 +2,7 @@
 // binaries. Large frames are written without copying, and can be located without being read.
 
 import { closeSync, openSync, readSync } from "node:fs";
-import { type PublishOptions, publishBytes, readInto } from "@acme/hdf5";
+import { type PublishedFile, type PublishOptions, publishBytes, readInto } from "@acme/hdf5";
 import { statOpened } from "@acme/runtime/files";
 import { totalBytes } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
@@ -40,13 +40,23 @@ export function frameParts(frames: readonly Uint8Array[]): Uint8Array[] {
 /** The last frame of a result that Python returned as a tuple. Decoders ignore it. */
 export const tupleFrame: Uint8Array = Buffer.from("acme tuple 1\n");
 
+/** Publishes a record of a run. A small one avoids the thread pool, whose round trips cost more than its I/O. */
+export function publishRecord(
+  path: string,
+  parts: readonly Uint8Array[],
+  options: PublishOptions = {},
+): Promise<PublishedFile> {
+  const blocking = totalBytes(parts) <= storageLimits.smallBytes;
+  return publishBytes(path, parts, { ...options, blocking });
+}
+
 /** Publishes frames durably. */
 export async function writeFrames(
   path: string,
   frames: readonly Uint8Array[],
   options: PublishOptions = {},
 ): Promise<void> {
-  await publishBytes(path, frameParts(frames), options);
+  await publishRecord(path, frameParts(frames), options);
 }
 
 /** All bytes of a small file, or the first ones of a larger one. */

@@ -2,7 +2,6 @@
 // the accepted plan's calls watch. Which call depends on which file is derived from its arguments, not
 // stored.
 
-import { publishBytes } from "@acme/hdf5";
 import { readTextNow } from "@acme/runtime/files";
 import {
   type FileEntries,
@@ -11,6 +10,7 @@ import {
   type FileVersion,
 } from "../core/file-versions.js";
 import { NoRunError } from "../errors.js";
+import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-files.js";
 import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
@@ -117,7 +117,7 @@ export class FileRecord {
         products: [...products],
         watched,
       };
-      await publishBytes(path, [Buffer.from(JSON.stringify(record))], { replace: true });
+      await publishRecord(path, [Buffer.from(JSON.stringify(record))], { replace: true });
       this.#stored = rest;
     };
     this.#saving = this.#saving.then(write, write);

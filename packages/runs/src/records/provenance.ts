@@ -4,10 +4,11 @@
 import { execFile } from "node:child_process";
 import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
-import { type Attributes, publishBytes } from "@acme/hdf5";
-import { readTextNow } from "@acme/runtime/files";
+import { dirname, join } from "node:path";
+import type { Attributes } from "@acme/hdf5";
+import { entryAt, readTextNow } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
-import { readFrames } from "../files/frame-files.js";
+import { publishRecord, readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
@@ -24,18 +25,25 @@ export interface SessionFacts {
   readonly origin?: string | undefined;
 }
 
-/** What is known when a session begins. */
-export type SessionStart = Awaited<ReturnType<typeof sessionStart>>;
+/** The commit of a git checkout, and whether there are uncommitted changes. */
+export interface GitState {
+  readonly commit: string;
+  readonly modified: boolean;
+}
+
+/** How a session began. `git` is added once git has answered. */
+export type SessionStart = ReturnType<typeof sessionStart> & {
+  readonly git?: GitState | undefined;
+};
 
 /** @param command - the command line; for a detached run, the one that submitted it */
-export async function sessionStart(command: readonly string[] = process.argv) {
+export function sessionStart(command: readonly string[] = process.argv) {
   return {
     user: userName(),
     host: hostname(),
     pid: process.pid,
     folder: process.cwd(),
     command: [...command],
-    git: await currentCommit(process.cwd()),
     versions: {
       acme: version,
       node: process.versions.node,
@@ -55,16 +63,26 @@ function userName(): string {
   }
 }
 
-/** Returns the folder's git commit, and whether there are uncommitted changes. */
-async function currentCommit(folder: string) {
+/** Returns the state of the checkout that contains the folder, or undefined if git reports none. */
+export async function gitStateOf(folder: string): Promise<GitState | undefined> {
+  if (process.env.GIT_DIR === undefined && !isInCheckout(folder)) return undefined;
   const args = ["status", "--porcelain=v2", "--branch", "--untracked-files=no"];
   const options = { cwd: folder, timeout: recordLimits.gitMs };
   const status = await new Promise<string>((resolve) => {
     execFile("git", args, options, (error, stdout) => resolve(error ? "" : stdout));
-  });
+  }).catch(() => "");
   const commit = /^# branch.oid ([0-9a-f]+)$/m.exec(status)?.[1];
   return commit === undefined ? undefined : { commit, modified: /^[^#]/m.test(status) };
 }
+
+/** Much cheaper than starting git to find out. */
+const isInCheckout = (folder: string): boolean =>
+  entryAt(join(folder, ".git")) !== undefined ||
+  (dirname(folder) !== folder && isInCheckout(dirname(folder)));
+
+/** Returns the container attribute that names the commit. */
+export const gitAttributes = (git: GitState | undefined): Attributes =>
+  git ? { git_commit: `${git.commit}${git.modified ? "+" : ""}` } : {};
 
 /** Returns the container attributes that an update can change. */
 export const revisionAttributes = ({ code, inputs, revision }: RunFile): Attributes => ({
@@ -75,7 +93,7 @@ export const revisionAttributes = ({ code, inputs, revision }: RunFile): Attribu
 
 /** Returns the container attributes that describe the session which writes it. */
 export function provenanceAttributes(run: RunFile, start: SessionStart): Attributes {
-  const { git, user, host, command } = start;
+  const { user, host, command } = start;
   return {
     run_id: run.runId,
     user,
@@ -83,7 +101,6 @@ export function provenanceAttributes(run: RunFile, start: SessionStart): Attribu
     command: command.join(" "),
     ...revisionAttributes(run),
     run_seed: BigInt(run.seed ?? 0),
-    ...(git === undefined ? {} : { git_commit: git.modified ? `${git.commit}+` : git.commit }),
   };
 }
 
@@ -119,13 +136,14 @@ export async function writeProvenance(
   const now = { ...session, ...start, scheduler: where?.scheduler, cluster: where?.origin };
   const others = (await sessionsIn(paths.provenance)).filter((one) => one.session !== now.session);
   const text = `${JSON.stringify({ ...what, sessions: [...others, now] }, null, 2)}\n`;
-  await publishBytes(paths.provenance, [Buffer.from(text)], { replace: true, after });
+  await publishRecord(paths.provenance, [Buffer.from(text)], { replace: true, after });
 }
 
 /** Reads the container attributes of earlier sessions, which apply unless this session overrides them. */
 export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
     const stored = await decodeValue(readFrames(path), { onlyData: true });
+    // Earlier releases stored the commit here too.
     const { git_commit: _, ...kept } = stored as Attributes;
     return kept;
   } catch {
@@ -139,6 +157,7 @@ interface StoredSession {
   /** The working directory. */
   readonly folder?: string;
   readonly command?: readonly unknown[];
+  readonly git?: GitState;
   readonly options?: { readonly outputDir?: string; readonly container?: string };
 }
 

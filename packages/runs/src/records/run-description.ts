@@ -1,12 +1,12 @@
 // Reads and writes the description of a run, which is stored before its first call: `run.json` and the call
 // numbers.
 
-import { type PublishOptions, publishBytes } from "@acme/hdf5";
+import type { PublishOptions } from "@acme/hdf5";
 import { readTextNow, systemCodeOf } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
 import { NoRunError } from "../errors.js";
-import { readFrames } from "../files/frame-files.js";
+import { publishRecord, readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-files.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
 import { firstPlace, isReadableSchema } from "./migration.js";
@@ -122,7 +122,7 @@ export async function writeRunFile(
   how: Pick<PublishOptions, "replace" | "after" | "guard">,
 ): Promise<boolean> {
   const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
-  return (await publishBytes(path, [content], how)).published;
+  return (await publishRecord(path, [content], how)).published;
 }
 
 /** Whether the results are stored in the container instead of per-call files. */

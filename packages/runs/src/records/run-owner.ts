@@ -8,6 +8,7 @@
 // - A token is created with a hard link, which succeeds for only one of several competing processes.
 // - The winner deletes the older tokens. A displaced owner notices this in `check` or `refresh`.
 // - Files of a run are deleted through `delete`, which checks the token before each one.
+// - Tokens are not flushed: a power failure ends their owner, whatever is left of them.
 // - Numbers restart at 1 in a recreated folder, so an owner recognizes its token by a random id.
 //
 // Example: A holds `owner-1.json`, and its job is suspended. Two minutes later, B and C both find its
@@ -15,8 +16,8 @@
 // finds B alive, and throws `RunInUseError`. When A wakes up, `check` returns `taken`, and A stops writing.
 
 import { randomUUID } from "node:crypto";
-import { readFileSync, readlinkSync } from "node:fs";
-import { open, readFile } from "node:fs/promises";
+import { closeSync, openSync, readFileSync, readlinkSync, writeSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -36,6 +37,7 @@ import {
 } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { RunFolderLostError, RunInUseError } from "../errors.js";
+import { publishRecord } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
 import { numbersIn, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
@@ -58,8 +60,6 @@ export class OwnerToken {
   readonly #number: number;
   readonly #token: Token;
   #heartbeat: NodeJS.Timeout | undefined;
-  /** Serializes writes, so that a heartbeat in progress cannot undo the release. */
-  #writing: Promise<unknown> = Promise.resolve();
 
   private constructor(folder: string, number: number, token: Token) {
     this.#folder = folder;
@@ -75,7 +75,7 @@ export class OwnerToken {
    */
   static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
-    const birth = await birthOf(process.pid);
+    const birth = birthOf(process.pid);
     const place = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
     const token = { id: randomUUID(), ...place, started, birth, released: false, job };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
@@ -101,7 +101,8 @@ export class OwnerToken {
   async #publish(): Promise<boolean> {
     const path = tokenPath(this.#folder, this.#number);
     try {
-      if (!(await publishBytes(path, [this.#bytes(false)])).published) return false;
+      const { published } = await publishRecord(path, [this.#bytes(false)], { syncsFile: false });
+      if (!published) return false;
     } catch (error) {
       // The winner's cleanup has deleted our temporary file.
       if (error instanceof Hdf5Error && isGone(error.cause)) return false;
@@ -183,17 +184,14 @@ export class OwnerToken {
    *
    * @throws RunFolderLostError if the token or the folder is gone
    */
-  refresh(): Promise<void> {
-    const writing = this.#writing.then(() => this.#heartbeat && this.#rewrite(false));
-    this.#writing = writing.catch(() => {});
-    return writing;
+  async refresh(): Promise<void> {
+    if (this.#heartbeat !== undefined) await this.#rewrite(false);
   }
 
   /** Stops the heartbeat without changing the token. Used when the folder is gone or has been taken over. */
   async abandon(): Promise<void> {
     clearInterval(this.#heartbeat);
     this.#heartbeat = undefined;
-    await this.#writing;
   }
 
   async release(): Promise<void> {
@@ -203,19 +201,22 @@ export class OwnerToken {
 
   /**
    * Overwrites the token in place with the same length. Readers thus never see a partial token, the write
-   * works on a full disk, and the file server's clock sets the timestamp.
+   * works on a full disk, and the file server's clock sets the timestamp. The write is synchronous, so a
+   * heartbeat cannot undo the release.
    */
   async #rewrite(released: boolean): Promise<void> {
     try {
-      await using handle = await open(tokenPath(this.#folder, this.#number), "r+");
-      if (!this.#isOwn(await handle.readFile("utf8"))) {
-        throw new RunFolderLostError(
-          this.#folder,
-          "it was deleted or moved, and holds another run now",
-        );
+      const file = openSync(tokenPath(this.#folder, this.#number), "r+");
+      try {
+        if (!this.#isOwn(readFileSync(file, "utf8"))) {
+          const why = "it was deleted or moved, and holds another run now";
+          throw new RunFolderLostError(this.#folder, why);
+        }
+        const bytes = this.#bytes(released);
+        writeSync(file, bytes, 0, bytes.length, 0);
+      } finally {
+        closeSync(file);
       }
-      await handle.write(this.#bytes(released), 0, undefined, 0);
-      if (released) await handle.sync();
     } catch (error) {
       if (!isGone(error)) throw error;
       const isThere = (await numbersIn(this.#folder).catch(() => [])).length > 0;
@@ -274,7 +275,7 @@ export async function releaseDead(
     .then(JSON.parse)
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid) return;
-  if (isLocal(token) && (await livesHere(token))) return;
+  if (isLocal(token) && livesHere(token)) return;
   // Replace the file instead of writing in place, because it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
@@ -302,7 +303,7 @@ async function refuseLiving(
   }
   if (token.released || (token.job !== undefined && token.job === look?.endedJob)) return "ended";
   const isHere = isLocal(token);
-  if (isHere && !(await livesHere(token))) return "ended";
+  if (isHere && !livesHere(token)) return "ended";
   const lives = (isHere && token.job === undefined) || spokeLately(folder, path, look);
   if (lives) throw new RunInUseError(folder, token);
   return "silent";
@@ -316,9 +317,9 @@ const ownPidNamespace = (): string | undefined =>
 const isLocal = ({ host, pidNamespace }: Token): boolean =>
   host === hostname() && (pidNamespace === undefined || pidNamespace === ownPidNamespace());
 
-async function livesHere({ pid, birth }: Token): Promise<boolean> {
+function livesHere({ pid, birth }: Token): boolean {
   if (!processExists(pid)) return false;
-  const now = await birthOf(pid);
+  const now = birthOf(pid);
   return now === "" || birth === "" || now === birth;
 }
 
@@ -338,8 +339,8 @@ function spokeLately(folder: string, path: string, { mayWrite = true }: Look = {
 }
 
 /** Returns the machine's boot id and a process's start time, or an empty string if they are unavailable. */
-async function birthOf(pid: number): Promise<string> {
-  const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => undefined);
+function birthOf(pid: number): string {
+  const boot = orElse(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8"), undefined);
   const stat = processStat(pid);
   return boot === undefined || stat === undefined ? "" : `${boot.trim()} ${stat.startTicks}`;
 }

@@ -18,7 +18,12 @@ import { isPackOf } from "../packs/pack-format.js";
 import { reopenRun } from "../records/find-run.js";
 import { Journal } from "../records/journal.js";
 import { lacksFields } from "../records/migration.js";
-import { revisionAttributes, wantsLinks } from "../records/provenance.js";
+import {
+  gitAttributes,
+  revisionAttributes,
+  sessionsIn,
+  wantsLinks,
+} from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
 import type { StoredRun } from "../records/run-file.js";
 import { isOwned, type Ownership } from "../records/run-owner.js";
@@ -70,6 +75,7 @@ export async function securedContent(
   const usages = new UsageColumns();
   for (const { id, result } of calls) if (result) usages.set(id, result.entry);
   const kept = (await decodeValue(readFrames(paths.attributes), { onlyData: true })) as Attributes;
+  const git = gitAttributes((await sessionsIn(paths.provenance)).at(-1)?.git);
   return {
     paths,
     layout: rules.layout,
@@ -77,7 +83,7 @@ export async function securedContent(
     count,
     calls: storedRun.calls,
     outdated: idsWithOutdatedFiles(state, calls),
-    attributes: { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) },
+    attributes: { ...kept, ...git, ...revisionAttributes(run), n_inputs: BigInt(count) },
     inputs: await givenArguments(storedRun, count),
     results: calls.map(({ id, result }) => result && secured.get(id)?.written),
     usages,

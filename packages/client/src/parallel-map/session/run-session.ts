@@ -13,6 +13,8 @@ import {
   callsIn,
   dropCopied,
   FolderWatch,
+  gitAttributes,
+  gitStateOf,
   givenFolder,
   type HashFiles,
   holdsSeveral,
@@ -56,7 +58,7 @@ import { mapOnDisk } from "./plan-run.js";
 import { damageNotes, manyFilesNotes, RunFileWriter } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashHere, type SessionFiles } from "./session-files.js";
-import { doneEntry, failedEntry, recordSession } from "./session-records.js";
+import { doneEntry, failedEntry, Provenance } from "./session-records.js";
 import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
 /** How a session ended. With `done` and `failed`, every call has finished. */
@@ -85,6 +87,7 @@ export class RunSession {
   readonly settled: ReturnType<typeof settledCalls>;
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
+  readonly #provenance: Provenance;
   readonly #errors: ErrorFiles;
   readonly #runFile: RunFileWriter;
   readonly #shown: Set<string>;
@@ -111,6 +114,7 @@ export class RunSession {
     this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shown = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
+    this.#provenance = new Provenance(setup);
     this.#errors = new ErrorFiles(storedRun, setup.errorFiles, run.owner);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
@@ -146,12 +150,13 @@ export class RunSession {
     const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
     const place = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
     const map = { ...named, folder: place };
-    const starting = sessionStart(definition.coordinator?.command);
+    const start = sessionStart(definition.coordinator?.command);
+    const git = gitStateOf(start.folder);
     let run: OwnedRun | undefined;
     let folder: RunSession | undefined;
     try {
       run = await openRun(map);
-      folder = new RunSession(await readSessionSetup(map, run, { start: await starting, own }));
+      folder = new RunSession(await readSessionSetup(map, run, { start, git, own }));
       folder.notes = notes;
       // Store a new run at once: it has no results to lose, and can then be inspected while it waits for a
       // cluster.
@@ -299,7 +304,7 @@ export class RunSession {
     await this.files.save();
     this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
-    const recorded = Promise.all([this.#journal.sync(), this.#writeProvenance()]);
+    const recorded = Promise.all([this.#journal.sync(), this.#provenance.begin(this.#progress)]);
     const all = await Promise.allSettled([
       recorded,
       views?.checked,
@@ -429,7 +434,7 @@ export class RunSession {
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const isAllInside = await this.container.finish(calls);
+    const isAllInside = await this.container.finish(calls, gitAttributes(await this.#setup.git));
     const isRewritten = !this.#run.isInside && !this.#run.isSettled;
     if (isRewritten && isAllInside && this.container.replacesFiles)
       await this.#runFile.markTidied();
@@ -450,6 +455,7 @@ export class RunSession {
     const { paths } = this;
     const { owner, storedRun } = this.#run;
     const journal = this.#accepted?.journal;
+    await this.#provenance.settled();
     await this.#watch.end();
     try {
       if (this.lost.aborted || journal === undefined) return;
@@ -466,7 +472,8 @@ export class RunSession {
       }
       journal.add({ state: "ended", t: Date.now(), outcome });
       const synced = Promise.all([journal.sync(), this.#errors.written(), this.#runFile.written()]);
-      await this.#writeProvenance({ ended: new Date().toISOString(), outcome }, synced);
+      const ended = new Date().toISOString();
+      await this.#provenance.write({ ...this.#progress, ended, outcome }, synced);
       // Delete before releasing the run, since the next update may link to these files. Leftover files are
       // harmless.
       if (dropsFiles) await dropCopied(owner, storedRun, { withRemoved: false }).catch(() => 0);
@@ -479,14 +486,15 @@ export class RunSession {
 
   /** Undoes `open` for a session that failed to start. */
   async discard(): Promise<void> {
+    await this.#provenance.settled();
     await this.#watch.end();
     await this.#accepted?.journal.close();
     await discardRun(this.#run, { withContainer: this.container.isBegunHere });
   }
 
-  async #writeProvenance(end: { ended?: string; outcome?: string } = {}, after?: Promise<unknown>) {
+  get #progress() {
     const { session, found, origin } = this;
-    const progress = { codeHash: origin.codeHash, found, calls: this.#journal.summary, ...end };
-    await recordSession(this.#setup, { session, where: this.#where, ...progress }, after);
+    const calls = this.#journal.summary;
+    return { session, where: this.#where, codeHash: origin.codeHash, found, calls };
   }
 }

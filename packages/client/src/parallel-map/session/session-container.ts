@@ -131,8 +131,13 @@ export class SessionContainer {
     return this.#elementsKept <= storageLimits.elementsKept ? written : withoutValues;
   }
 
-  /** Finishes the container. Returns true if it holds all results, so that the per-call files are not needed. */
-  async finish(count: number): Promise<boolean> {
+  /**
+   * Finishes the container. Returns true if it holds all results, so that the per-call files are not needed.
+   *
+   * @param late - attributes that were not known when the session began
+   */
+  async finish(count: number, late: Attributes): Promise<boolean> {
+    this.#content = { ...this.#content, attributes: { ...this.#content.attributes, ...late } };
     const { isInside, isSettled, kept } = this.#run;
     const { early, results, ...content } = this.#contentOf(count);
     const { paths } = content;

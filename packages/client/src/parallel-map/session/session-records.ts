@@ -1,6 +1,12 @@
 // Builds the records of a session (one start or resume of a run): a journal entry for each call, and an
 // entry in `provenance.json`.
-import { type CallFacts, type FailedEntry, type WrittenResult, writeProvenance } from "@acme/runs";
+import {
+  type CallFacts,
+  type FailedEntry,
+  type GitState,
+  type WrittenResult,
+  writeProvenance,
+} from "@acme/runs";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { SessionSetup } from "./session-setup.js";
 
@@ -25,12 +31,42 @@ export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry 
 
 type ProvenanceRecord = Parameters<typeof writeProvenance>[1];
 
-/** @param after - the file gets its final name only once this promise has resolved */
-export async function recordSession(
-  { map, run, start }: SessionSetup,
-  { session, where, ...progress }: Omit<ProvenanceRecord, "start" | "options">,
-  after?: Promise<unknown>,
-): Promise<void> {
-  const { client, signal, attributes, inputWarnings, ...options } = map.options;
-  await writeProvenance(run.storedRun, { session, start, where, options, ...progress }, after);
+type SessionProgress = Omit<ProvenanceRecord, "start" | "options">;
+
+/** Writes a session's entry in `provenance.json`. Calls do not wait for git, which is slow in a large checkout. */
+export class Provenance {
+  readonly #answered: Promise<GitState | undefined>;
+  readonly #setup: SessionSetup;
+  #git: GitState | undefined;
+  #amended: Promise<void> | undefined;
+
+  constructor(setup: SessionSetup) {
+    this.#setup = setup;
+    this.#answered = setup.git.then((git) => (this.#git = git));
+  }
+
+  /** Records the start. If git has not answered yet, the entry is amended while the calls run. */
+  async begin(progress: SessionProgress): Promise<void> {
+    const recorded = this.#git;
+    await this.write(progress);
+    const amend = async (git: GitState | undefined) => {
+      if (git !== recorded && this.#setup.run.owner.check() === "held") await this.write(progress);
+    };
+    // Ignore errors such as a full disk, since the entry is written again at the end.
+    this.#amended = this.#answered.then(amend).catch(() => {});
+  }
+
+  /** Resolves when git has answered and nothing is being written. Await it before `write` or leaving the run. */
+  async settled(): Promise<void> {
+    await this.#answered;
+    await this.#amended;
+  }
+
+  /** @param after - the file gets its final name only once this promise has resolved */
+  async write(progress: SessionProgress, after?: Promise<unknown>): Promise<void> {
+    const { map, run } = this.#setup;
+    const { client, signal, attributes, inputWarnings, ...options } = map.options;
+    const start = { ...this.#setup.start, git: this.#git };
+    await writeProvenance(run.storedRun, { ...progress, start, options }, after);
+  }
 }

@@ -3,6 +3,7 @@
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import {
   earlierAttributes,
+  type GitState,
   provenanceAttributes,
   type RunWarning,
   readTaken,
@@ -25,6 +26,8 @@ export interface SessionSetup {
   /** Warnings about batch-script habits in the code. They are shown if calls remain, and are not stored. */
   readonly habits: readonly string[];
   readonly start: SessionStart;
+  /** The state of the user's checkout. Git may still be running. */
+  readonly git: Promise<GitState | undefined>;
   readonly attributes: Attributes;
   readonly errorFiles: readonly string[];
   readonly taken: TakenEntries | undefined;
@@ -37,7 +40,7 @@ export interface SessionSetup {
 export async function readSessionSetup(
   map: MapOnDisk,
   run: OwnedRun,
-  { start, own }: { readonly start: SessionStart; readonly own: Attributes },
+  { start, git, own }: Pick<SessionSetup, "start" | "git"> & { readonly own: Attributes },
 ): Promise<SessionSetup> {
   const { paths } = run.storedRun;
   const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
@@ -52,5 +55,5 @@ export async function readSessionSetup(
   const { codeFiles } = run.planned?.compared ?? {};
   const habits =
     codeFiles && run.kept.size < map.inputs.count ? batchHabitWarnings(map, codeFiles) : [];
-  return { map, run, files, warnings, habits, start, attributes, errorFiles, taken };
+  return { map, run, files, warnings, habits, start, git, attributes, errorFiles, taken };
 }
