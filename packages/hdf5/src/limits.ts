@@ -46,6 +46,12 @@ export const STREAM_BUFFER_BYTES = 2 ** 22;
 /** Bytes written between background flushes of a large file, which let disk I/O overlap with writing. */
 export const FLUSH_AHEAD_BYTES = 2 ** 24;
 
+/**
+ * A batch starts to flush a file of this size as soon as it is written, so that the disk works during the
+ * next call. For smaller files the cost is in the number of flushes, so they are flushed together.
+ */
+export const FLUSH_AT_ONCE_BYTES = 2 ** 18;
+
 /** The usual block size of XFS and Btrfs. Two files can share data that has the same offset within a block. */
 export const SHARED_BLOCK_BYTES = 4096;
 

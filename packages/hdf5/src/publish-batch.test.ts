@@ -1,13 +1,16 @@
 // Files that get their names together: each is whole or has none, and one that fails harms no other.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
 import { dataset, file } from "./index.js";
 import { isCompleteFile } from "./inspect-file.js";
+import { FLUSH_AT_ONCE_BYTES } from "./limits.js";
 import { PublishBatch, type PublishedFile } from "./publish-file.js";
 import { isTemporaryName } from "./temporary-files.js";
+import { blockingCalls, type FlushedFile } from "./write-parts.js";
 
 const tree = (value: number) => file({ members: { result_0: dataset([value]) } });
 
@@ -62,4 +65,50 @@ test("a file that cannot be written or named does not affect the others", async 
   mkdirSync(join(folder, "f_2.h5"));
   expect(statusOf(await batch.publish())).toEqual([true, "failed", true]);
   expect(readdirSync(folder)).toEqual(["f_0.h5", "f_2.h5", "f_3.msgpack"]);
+});
+
+/** Holds back the outcome of each background flush, until the test calls its entry in the returned list. */
+function heldFlushes(): ((error: Error | null) => void)[] {
+  const flushes: ((error: Error | null) => void)[] = [];
+  const { open } = blockingCalls;
+  const spy = vi.spyOn(blockingCalls, "open").mockImplementation((path, flags) => ({
+    ...(open(path, flags) as FlushedFile),
+    syncBeside: (done) => void flushes.push(done),
+  }));
+  onTestFinished(() => spy.mockRestore());
+  return flushes;
+}
+
+const large = [new Uint8Array(FLUSH_AT_ONCE_BYTES)];
+
+test("a large file is flushed at once, and named only if that has succeeded", async () => {
+  const folder = temporaryFolder();
+  const flushes = heldFlushes();
+  const batch = new PublishBatch();
+  for (const name of ["a", "b"]) await batch.addBytes(join(folder, name), large);
+  expect(flushes).toHaveLength(2);
+  // The kernel reports a failure only once, so a second flush would hide it.
+  flushes[0]?.(Object.assign(new Error("no space"), { code: "ENOSPC" }));
+  const publishing = batch.publish();
+  await nextTurn();
+  expect(readdirSync(folder).map(isTemporaryName)).toEqual([true, true]);
+  flushes[1]?.(null);
+  expect(await publishing).toMatchObject([
+    { reason: { code: "disk-full" } },
+    { value: { published: true } },
+  ]);
+  expect([flushes.length, readdirSync(folder)]).toEqual([2, ["b"]]);
+});
+
+test("discarding waits for a running flush, which still uses the file", async () => {
+  const folder = temporaryFolder();
+  const flushes = heldFlushes();
+  const batch = new PublishBatch();
+  await batch.addBytes(join(folder, "a"), large);
+  const discarding = batch.discard();
+  await nextTurn();
+  expect(readdirSync(folder)).toHaveLength(1);
+  flushes[0]?.(null);
+  await discarding;
+  expect(readdirSync(folder)).toEqual([]);
 });

@@ -8,7 +8,7 @@ import { crc32 } from "node:zlib";
 import { systemCodeOf } from "@acme/runtime/files";
 import { encodeParts } from "./encode-file.js";
 import { bytesOf, type Part } from "./file-body.js";
-import { WRITE_CALL_MAX_BYTES } from "./limits.js";
+import { FLUSH_AT_ONCE_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";
 import { openTemporary, type TemporaryFile } from "./temporary-files.js";
 import type { GroupNode } from "./tree.js";
 import { writeError } from "./write-errors.js";
@@ -193,6 +193,8 @@ interface Waiting {
   readonly path: string;
   readonly temporary: TemporaryFile<FlushedFile>;
   readonly written: Written;
+  /** Set once the file's flush has started. Resolves to its error, if any. */
+  readonly flushing: Promise<unknown> | undefined;
 }
 
 const isOneBlock = (parts: readonly Part[]): parts is readonly [Uint8Array] =>
@@ -264,7 +266,11 @@ export class PublishBatch {
         if (holder !== undefined) written = await writeWithHolder(temporary, parts, holder);
         else if (isOneBlock(parts)) written = handle.writeWhole(parts[0]);
         else written = await writeParts(handle, parts);
-        this.#waiting.push({ path, temporary, written });
+        const flushing =
+          this.#syncs && written.bytes >= FLUSH_AT_ONCE_BYTES
+            ? new Promise((resolve) => handle.syncBeside(resolve))
+            : undefined;
+        this.#waiting.push({ path, temporary, written, flushing });
         this.#bytes += written.bytes;
       } catch (error) {
         await closeAnyhow(temporary.handle);
@@ -287,7 +293,8 @@ export class PublishBatch {
   /** Deletes the unpublished files. */
   async discard(): Promise<void> {
     this.#bytes = 0;
-    for (const { temporary } of this.#waiting.splice(0)) {
+    for (const { temporary, flushing } of this.#waiting.splice(0)) {
+      await flushing;
       await closeAnyhow(temporary.handle);
       await removeTemporary(temporary.path, blockingCalls);
     }
@@ -341,8 +348,9 @@ export class PublishBatch {
           if (--left === 0) resolve(failures);
         };
         const { handle } = one.temporary;
+        if (one.flushing !== undefined) void one.flushing.then(done);
         // Flush a single file synchronously, which is faster than using the thread pool.
-        if (waiting.length === 1) afterCall(handle.sync, done, done);
+        else if (waiting.length === 1) afterCall(handle.sync, done, done);
         else handle.syncBeside(done);
       }
     });
