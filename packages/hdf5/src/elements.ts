@@ -22,7 +22,8 @@ export function fillBytes(fill: number | bigint | boolean, dtype: string): Uint8
   return numericBlocks(asArray(fill, { dtype }).data as TypedArray)[0]!;
 }
 
-function numericBlocks(data: TypedArray): Uint8Array[] {
+/** Views numbers as bytes, in blocks. */
+export function numericBlocks(data: TypedArray): Uint8Array[] {
   if (!littleEndian) {
     throw new Hdf5Error("unsupported-host", "numbers can be written on little-endian hosts only");
   }

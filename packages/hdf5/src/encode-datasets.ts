@@ -10,7 +10,7 @@ import { type Dtype, isNumericDtype, itemBytes, numericInfo, parseDtype } from "
 import { elementBlocks, fillBytes } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
 import type { FileContext } from "./file-context.js";
-import { GZIP_MAX_BYTES } from "./limits.js";
+import { COALESCE_BELOW_BYTES, GZIP_MAX_BYTES } from "./limits.js";
 import { Allocate, addAttributes, encodeFill, MessageType, ObjectHeader } from "./object-header.js";
 import type { DatasetNode, RepeatedDatasetNode, StreamedDatasetNode } from "./tree.js";
 
@@ -41,16 +41,36 @@ export function encodeDataset(node: DatasetNode, context: FileContext): number {
     addChunk(header, node, elements[0]!, context);
   } else {
     header.addConstant(MessageType.fillValue, encodeFill(fill, Allocate.late));
-    const address = bytes === 0 ? undefined : context.body.appendElements(elements, node.copiedTo);
-    const isNumbers = isNumericDtype(array.dtype);
-    context.places?.values.push({ address: address ?? 0, bytes, isNumbers, header: undefined });
-    const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS);
-    layout.u64(address ?? UNDEFINED).u64(bytes);
-    if (address === undefined) header.add(MessageType.layout, layout.finish());
-    else header.addAddress(MessageType.layout, layout.finish(), 2);
+    addContiguous(header, node, elements, context);
   }
   addAttributes(header, node.attributes, context.heap);
   return appendWithDimensions(header, node.dimensions, context);
+}
+
+/** The offset of the elements' address in a layout message. */
+const LAYOUT_ADDRESS_AT = 2;
+
+const contiguousLayout = (address: number | bigint, bytes: number): Uint8Array =>
+  new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(address).u64(bytes).finish();
+
+function addContiguous(
+  header: ObjectHeader,
+  { array, copiedTo }: DatasetNode,
+  elements: readonly Uint8Array[],
+  { body, places }: FileContext,
+): void {
+  const bytes = totalBytes(elements);
+  const isNumbers = isNumericDtype(array.dtype);
+  if (places?.omitsLarge && isNumbers && bytes >= COALESCE_BELOW_BYTES) {
+    const layout = contiguousLayout(UNDEFINED, bytes);
+    header.addOmitted(MessageType.layout, layout, LAYOUT_ADDRESS_AT, bytes);
+    return;
+  }
+  const address = bytes === 0 ? undefined : body.appendElements(elements, copiedTo);
+  places?.values.push({ address: address ?? 0, bytes, isNumbers, header: undefined });
+  const layout = contiguousLayout(address ?? UNDEFINED, bytes);
+  if (address === undefined) header.add(MessageType.layout, layout);
+  else header.addAddress(MessageType.layout, layout, LAYOUT_ADDRESS_AT);
 }
 
 /** Writes the header of a dataset whose elements are all equal. */
@@ -63,12 +83,12 @@ export function encodeRepeatedDataset(node: RepeatedDatasetNode, context: FileCo
   }
   const bytes = shape.reduce((product, size) => product * size, element.length);
   // No storage is allocated, so readers see the fill value everywhere.
-  const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(UNDEFINED).u64(bytes);
+  const layout = contiguousLayout(UNDEFINED, bytes);
   const header = new ObjectHeader()
     .add(MessageType.dataspace, encodeDataspace(shape))
     .addConstant(MessageType.datatype, encodeDatatype(array.dtype))
     .addConstant(MessageType.fillValue, encodeFill(element, Allocate.late))
-    .add(MessageType.layout, layout.finish());
+    .add(MessageType.layout, layout);
   return appendWithDimensions(header, dimensions, context);
 }
 
@@ -135,8 +155,7 @@ export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileCo
     .addConstant(MessageType.fillValue, encodeFill(fill, Allocate.late));
   const part = { length: bytes, blocks: node.blocks };
   const address = bytes === 0 ? UNDEFINED : context.body.appendElements([part]);
-  const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(address).u64(bytes);
-  header.add(MessageType.layout, layout.finish());
+  header.add(MessageType.layout, contiguousLayout(address, bytes));
   addAttributes(header, node.attributes, context.heap);
   return appendWithDimensions(header, node.dimensions, context);
 }

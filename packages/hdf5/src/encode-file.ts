@@ -4,6 +4,7 @@ import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDenseLinks } from "./dense-links.js";
 import { DimensionScales } from "./dimension-scales.js";
 import type { TypedArray } from "./dtype.js";
+import { numericBlocks } from "./elements.js";
 import { encodeDataset, encodeRepeatedDataset, encodeStreamedDataset } from "./encode-datasets.js";
 import { Hdf5Error } from "./errors.js";
 import { FileBody, type Part } from "./file-body.js";
@@ -27,6 +28,8 @@ import { encodeVirtualDataset } from "./virtual-datasets.js";
 const TRACK_CREATION_ORDER = 0x01;
 const STORES_PHASE_CHANGE = 0x01;
 const ADDRESS_BYTES = 8;
+/** The offset of the file's size in the superblock. */
+const END_OF_FILE_AT = 28;
 
 /**
  * Encodes a whole file as a list of byte blocks to be written one after another. Elements of
@@ -178,15 +181,15 @@ function withMember(error: unknown, member: string): unknown {
 }
 
 /**
- * A template for small files that differ only in their numbers. Filling it in produces the same bytes as
- * encoding the file, in a tenth of the time.
+ * A template for files that differ only in their numbers. Filling it in takes a tenth of the time of
+ * encoding the file. The bytes are the same, except that large arrays come last, and are not copied.
  *
  * @example
  * const stencil = new Stencil(file({
  *   members: { result_0: dataset([0, 0, 0]) },
  *   attributes: { task_id: 0n, host: "node7" },
  * }));
- * const bytes = stencil.fill([Float64Array.of(1, 2, 3), BigInt64Array.of(7n)]);
+ * const blocks = stencil.fill([Float64Array.of(1, 2, 3), BigInt64Array.of(7n)]);
  */
 export class Stencil {
   readonly #pattern: Buffer;
@@ -197,34 +200,45 @@ export class Stencil {
    * @throws Hdf5Error as `encodeFile` does, and for compressed or streamed datasets
    */
   constructor(root: GroupNode) {
-    const places = { values: [], addresses: [], headers: [] };
+    const places = { values: [], addresses: [], headers: [], omitsLarge: true };
     this.#pattern = Buffer.concat(encodeParts(root, places).map(bytesNow));
     this.#places = (places.values as ValuePlace[]).filter(({ isNumbers }) => isNumbers);
   }
 
   /**
-   * Returns the bytes of a copy of the file with new numbers.
+   * Returns the blocks of a copy of the file with new numbers, like {@link encodeFile}.
    *
    * @param numbers - one array for each numeric dataset and attribute, in tree order with a group's members
    *   before its attributes
+   * @param copiedTo - as in `DatasetOptions`, for the first array
    * @throws Hdf5Error `invalid-option` if the number or sizes of the arrays differ from the template's
    */
-  fill(numbers: readonly TypedArray[]): Uint8Array {
+  fill(numbers: readonly TypedArray[], copiedTo = 0): Uint8Array[] {
     const places = this.#places;
     if (numbers.length !== places.length) throw misfit(numbers.length, places.length, "arrays");
     const file = Buffer.from(this.#pattern);
+    let rest: FileBody | undefined;
     for (let i = 0; i < places.length; i++) {
-      const { buffer, byteOffset, byteLength } = numbers[i] as TypedArray;
-      const { address, bytes } = places[i] as ValuePlace;
+      const array = numbers[i] as TypedArray;
+      const { buffer, byteOffset, byteLength } = array;
+      const { address, bytes, isOmitted } = places[i] as ValuePlace;
       if (byteLength !== bytes) throw misfit(byteLength, bytes, "bytes");
-      file.set(new Uint8Array(buffer, byteOffset, byteLength), address);
+      if (isOmitted) {
+        rest ??= new FileBody(file.length);
+        const at = rest.appendElements(numericBlocks(array), i === 0 ? copiedTo : 0);
+        file.writeBigUInt64LE(BigInt(at), address);
+      } else file.set(new Uint8Array(buffer, byteOffset, byteLength), address);
     }
     for (let i = 0; i < places.length; i++) {
       const header = places[i]?.header;
       if (header === undefined || header === places[i + 1]?.header) continue;
       closeHeader(file, header);
     }
-    return file;
+    if (rest === undefined) return [file];
+    file.writeBigUInt64LE(BigInt(rest.end), END_OF_FILE_AT);
+    // The superblock ends with the same checksum as a header.
+    closeHeader(file, { address: 0, bytes: SUPERBLOCK_BYTES });
+    return [file, ...rest.finish().map(bytesNow)];
   }
 }
 

@@ -21,7 +21,7 @@ export const bytesOf = (parts: readonly Part[]): number =>
 
 export class FileBody {
   readonly #parts: Part[] = [];
-  #pending = new ByteWriter(COALESCE_BELOW_BYTES);
+  #pending = new ByteWriter();
   #end: number;
 
   /** @param start - address of the first block: the bytes before it belong to the superblock */
@@ -108,6 +108,6 @@ export class FileBody {
   #flush(): void {
     if (this.#pending.length === 0) return;
     this.#parts.push(this.#pending.finish());
-    this.#pending = new ByteWriter(COALESCE_BELOW_BYTES);
+    this.#pending = new ByteWriter();
   }
 }

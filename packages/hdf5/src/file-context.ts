@@ -29,6 +29,8 @@ export interface Places {
   /** The offsets of the fields that hold addresses within this file. */
   readonly addresses: number[];
   readonly headers: HeaderPlace[];
+  /** Whether the elements of large numeric datasets are omitted, to be appended to each copy of the file. */
+  readonly omitsLarge?: boolean;
 }
 
 /** An object header; its last bytes are its checksum. */
@@ -43,8 +45,10 @@ export interface ValuePlace {
   readonly bytes: number;
   /** False for strings and string references. */
   readonly isNumbers: boolean;
-  /** The header that contains the attribute. Undefined for datasets. */
+  /** The header that contains the attribute. Undefined for a dataset's own elements. */
   readonly header: HeaderPlace | undefined;
+  /** If true, the elements were omitted. `address` is then the field in `header` that takes their address. */
+  readonly isOmitted?: boolean;
 }
 
 /** A group encoded as if it started at address 0. */

@@ -128,8 +128,9 @@ async function withRoot<T>(
     const handle = content === undefined ? await open(path, "r") : undefined;
     try {
       // Refresh the file system's cached attributes, because another host may have replaced the file.
-      if (handle !== undefined) statOpened(handle.fd, path);
-      const file = handle ? await FileBytes.of(handle, part) : new FileBytes(content as Buffer);
+      const file = handle
+        ? await FileBytes.of(handle, statOpened(handle.fd, path).size, part)
+        : new FileBytes(content as Buffer);
       const { size, start } = file;
       expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
       return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
@@ -183,11 +184,11 @@ class FileBytes {
     this.start = start;
   }
 
-  static async of(handle: FileHandle, part?: EmbeddedFile): Promise<FileBytes> {
+  static async of(handle: FileHandle, fileBytes: number, part?: EmbeddedFile): Promise<FileBytes> {
     const start = Buffer.allocUnsafe(Math.min(INSPECTED_AT_ONCE_BYTES, part?.size ?? Infinity));
     const { bytesRead } = await handle.read(start, 0, start.length, part?.at ?? 0);
     const isAll = bytesRead < start.length;
-    const size = isAll ? bytesRead : (part ?? (await handle.stat())).size;
+    const size = isAll ? bytesRead : (part?.size ?? fileBytes);
     return new FileBytes(start.subarray(0, bytesRead), size, handle, part?.at);
   }
 
@@ -285,7 +286,8 @@ function datasetSummary(name: string, messages: readonly Message[]): DatasetSumm
     type === undefined || isNumericDtype(type)
       ? { dtype: type, textType: undefined }
       : { dtype: undefined, textType: type };
-  const summary = { name, shape, datatype, ...types };
+  // Copy the datatype, since a view would keep the whole start of the file in memory.
+  const summary = { name, shape, datatype: Buffer.from(datatype), ...types };
   if (layout[0] !== 3 || layout[1] !== 1) return summary;
   const at = layout.readBigUInt64LE(2) === UNDEFINED ? undefined : address(layout, 2);
   return { ...summary, contiguous: { at, bytes: address(layout, 10) } };

@@ -73,5 +73,5 @@ export const VIRTUAL_SOURCES_SAFE_MAX = 900;
 /** The most links to read from one group, to bound memory use. */
 export const INSPECTED_LINKS_MAX = 10_000_000;
 
-/** The size of the first read when inspecting a file. It covers the whole file if its array is small. */
+/** The size of the first read when inspecting a file. It covers a result's headers, and its array if that is small. */
 export const INSPECTED_AT_ONCE_BYTES = 16_384;

@@ -8,7 +8,7 @@ import { encodeDatatype } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";
 import { elementBlocks, encodeText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
-import type { FileContext, HeaderPlace } from "./file-context.js";
+import type { FileContext, HeaderPlace, ValuePlace } from "./file-context.js";
 import type { GlobalHeap } from "./global-heap.js";
 import { MESSAGE_MAX_BYTES } from "./limits.js";
 import { lookup3 } from "./lookup3.js";
@@ -46,7 +46,7 @@ export class ObjectHeader {
   static readonly checksumBytes = CHECKSUM_BYTES;
   readonly #messages = new ByteWriter(256);
   /** The offsets of values and addresses within the messages. */
-  readonly #values: { at: number; bytes: number; isNumbers: boolean }[] = [];
+  readonly #values: ({ at: number } & Omit<ValuePlace, "address" | "header">)[] = [];
   readonly #addresses: number[] = [];
 
   add(type: number, body: Uint8Array): this {
@@ -64,6 +64,14 @@ export class ObjectHeader {
   addAddress(type: number, body: Uint8Array, at: number): this {
     this.#add(type, body, 0);
     this.#addresses.push(this.#messages.length - body.length + at);
+    return this;
+  }
+
+  /** Adds a message whose field at offset `at` will take the address of `bytes` of omitted elements. */
+  addOmitted(type: number, body: Uint8Array, at: number, bytes: number): this {
+    this.#add(type, body, 0);
+    const field = this.#messages.length - body.length + at;
+    this.#values.push({ at: field, bytes, isNumbers: true, isOmitted: true });
     return this;
   }
 

@@ -309,12 +309,7 @@ export class ResultFiles {
   }
 }
 
-/**
- * A pattern is a pre-encoded HDF5 file into which values are copied. Arrays above this size do not use one,
- * because the copy would cost more than it saves.
- */
-const patternArrayBytesMax = 16_384;
-
+/** A pre-encoded HDF5 file, which is filled with the numbers of each result. */
 interface Pattern {
   /** Type and shape of each array. */
   readonly kind: string;
@@ -349,9 +344,9 @@ function resultParts(
   outputs: readonly (NDArray | undefined)[],
   facts: OutputFacts,
 ): readonly Uint8Array[] {
-  const { origin } = place;
+  const { origin, layout } = place;
   const arrays = outputs as readonly NDArray[];
-  const isAlike = facts.apart.length === 0 && arrays.every(isFewNumbers);
+  const isAlike = facts.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
   if (!isAlike) return encodeFile(resultTree(place, index, outputs, facts));
   const forms = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
   const kind = [...forms, ...facts.names, facts.types?.recipe].join();
@@ -361,11 +356,9 @@ function resultParts(
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
-  return [pattern.stencil.fill([...numbers, BigInt64Array.of(BigInt(index))])];
+  const copiedTo = arrays[0] && offsetInStack(layout, index, arrays[0]);
+  return pattern.stencil.fill([...numbers, BigInt64Array.of(BigInt(index))], copiedTo);
 }
-
-const isFewNumbers = ({ data }: NDArray): boolean =>
-  ArrayBuffer.isView(data) && data.byteLength <= patternArrayBytesMax;
 
 function resultTree(
   { origin: { runId, codeHash }, layout }: StorePlace,
