@@ -4,6 +4,7 @@ import { execa } from "execa";
 import { expect, it } from "vitest";
 import { install, interpreterOfRelease } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { repositoryRoot } from "../tidy/repository.js";
 import { expectFrontTests } from "./front-tests.js";
 import { pythonFor } from "./site.js";
@@ -18,6 +19,14 @@ it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
 
 it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches", "test_warnings"),
+);
+
+it("reuses processes when asked", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_reuse.Reuse", "test_reuse.Hint"),
+);
+
+itInSoak("reuse changes no result of 200 random steps", { timeout: 1_800_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory"),
 );
 
 it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>

@@ -17,6 +17,11 @@ export const clientSettings: readonly Setting[] = [
     "Whether programs and Python functions run with the library that [observes their files](observed-files.md).",
   ],
   [
+    "map.reuse-processes",
+    "`false`",
+    "Whether maps [reuse Python processes](python-processes.md#reusing-processes), unless they say otherwise.",
+  ],
+  [
     "distributed.dashboard.link",
     "none",
     "Dask's template for dashboard links. `acme env` keeps it and appends the token.",

@@ -66,7 +66,7 @@ export { type FolderSign, type FolderView, viewFolder, writeResults } from "./ma
 export { launchers, observerLibrary } from "./observe/observer-library.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
+export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";
 export { callPython, renewPython, startPython } from "./python/run-python.js";
-export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/slot-process.js";
 export { seed31Of, seedOf } from "./seeds.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";

@@ -27,6 +27,14 @@ export const pythonProcessLimits = Object.freeze({
   /** An idle process exits after this long. A thread keeps up to `idlePerThread` of them, for maps that alternate. */
   idleMs: 10_000,
   idlePerThread: 2,
+  /** How long a process of a map that reuses processes waits for the next map. */
+  keptMs: 300_000,
+  /**
+   * Such a process is replaced if it still uses this fraction of the memory allowed per call, or if it has
+   * read this many files, each of which must be checked before a map.
+   */
+  keptShare: 0.5,
+  keptFiles: 10_000,
   /**
    * The minimum growth since its first call before a process may be replaced, as a fraction of the memory
    * allowed per call.

@@ -4,6 +4,7 @@
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
 import type { CallUsage, PythonEnvironment } from "@acme/runs";
+import type { FileRead } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
@@ -40,7 +41,7 @@ export interface ProgramContext extends TaskContext {
   warn?(text: string): void;
   /** Time spent starting a reusable process, which is subtracted from the call's duration. */
   setUpMs?: number;
-  /** Set if the call ran out of memory in a reused process, and must be restarted in a new one. */
+  /** Set if the call may have failed because of earlier calls of its process, and must be restarted in a new one. */
   needsNewProcess?: boolean;
   /** The call's duration as measured by Python, which may have run it ahead of the task. */
   pythonMs?: number;
@@ -149,6 +150,8 @@ export interface ObservedFiles {
   readonly environment?: PythonEnvironment | undefined;
   /** True if the call is known not to have changed any file. */
   readonly wroteNothing: boolean;
+  /** With an import, the files that the process has read for earlier maps without a run folder. */
+  readonly unrecorded?: readonly FileRead[] | undefined;
   /** What the preloaded library has recorded besides. Undefined if there is nothing. */
   readonly native?: NativeRecords | undefined;
 }

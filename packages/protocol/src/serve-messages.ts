@@ -152,6 +152,8 @@ export type ServeEvent =
       /** Successful calls only. */
       readonly done: number;
       readonly failed: number;
+      /** The longest time that a call has waited for the imports of large packages. */
+      readonly importMs?: number | undefined;
       readonly firstFailure?: string | undefined;
       readonly dashboard?: string | undefined;
       /** How to reach the dashboard, or what a detached run waits for. */

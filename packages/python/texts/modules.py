@@ -28,6 +28,8 @@ class StoredModules:
 
     def __init__(self, texts: dict[str, str], paths: dict[str, str]) -> None:
         self.replace(texts, paths)
+        #: Called with the name and code of each loaded module, and whether it is the user's.
+        self.listeners: list[Callable[[str, types.CodeType, bool], None]] = []
 
     def replace(self, texts: dict[str, str], paths: dict[str, str]) -> None:
         self.texts = texts
@@ -48,18 +50,24 @@ class StoredModules:
 
         # Patch the loader class, because `spec_from_file_location` bypasses finders.
         def get_code(loading: Any, name: str) -> Any:
+            code, is_users = find_code(loading, name)
+            for listener in self.listeners:
+                listener(name or loading.name, code, is_users)
+            return code
+
+        def find_code(loading: Any, name: str) -> tuple[Any, bool]:
             path = os.fspath(loading.path)
             stored = self._stored_path(path)
             if stored is not None:
                 note("module", stored, None)
-                return _compiled(self.texts[stored], path)
+                return _compiled(self.texts[stored], path), True
             path = places.absolute(path)
             if not places.is_users_module(path):
-                return cached_code(loading, name)
+                return cached_code(loading, name), False
             # Skip cached bytecode, which misses a same-size edit within the same second.
             data = loading.get_data(loading.path)
             note("module", path, hashlib.sha256(data).hexdigest())
-            return loading.source_to_code(data, loading.path)
+            return loading.source_to_code(data, loading.path), True
 
         def get_source(loading: Any, name: str) -> Any:
             stored = self._stored_path(os.fspath(loading.path))
@@ -159,6 +167,11 @@ def project_of(facts: dict[str, Any]) -> list[str]:
     """The folders that certainly hold the user's files."""
     own = [os.path.dirname(facts["path"])] if "path" in facts else []
     return [os.getcwd(), *own, *_users_folders(facts)]
+
+
+def folders_of(facts: dict[str, Any]) -> tuple[list[str], list[search_path.Entry]]:
+    """The project's folders and the kernel's ``sys.path``, which are set once for a process."""
+    return project_of(facts), _search_path(facts)
 
 
 def installed_path(facts: dict[str, Any]) -> list[search_path.Entry]:

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from . import archive, missing_names, pools, settings, source
-from .openers import after_import
+from .openers import after_import, remove_callbacks
 
 
 class Function:
@@ -49,6 +49,10 @@ class Function:
         if "the initializer" not in self._facts["parts"]:
             for name in sys.modules.keys() & kernel.get("settings", ()):
                 self._apply_settings(sys.modules[name])
+
+    def close(self) -> None:
+        """Stops applying this map's settings, before the process serves another."""
+        remove_callbacks(self)
 
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})

@@ -212,12 +212,11 @@ class Reports:
         self._is_first = True
         self._stored = stored
         self._imports = Imports(observer.places, in_kernel)
-        self._modules: dict[str, str | None] = {}
+        #: The hash of each imported module of the user's by path, or None if it was stored.
+        self.modules: dict[str, str | None] = {}
         #: Files opened for update. They may still be open, so a later call may write to them.
         self._updated: dict[str, Stamp] = {}
-        self._counters = -1
-        with contextlib.suppress(OSError):
-            self._counters = os.open("/proc/self/io", os.O_RDONLY)
+        self._counters = _open_counters()
         self.begin()
 
     def begin(self) -> None:
@@ -252,7 +251,7 @@ class Reports:
         """Returns the records of the preloaded library that add to Python's own events."""
         seen = {path for _, path, _ in events}
         text, reads = self._records.take(
-            lambda path: path in seen or path in self._modules or self._stored.has(path)
+            lambda path: path in seen or path in self.modules or self._stored.has(path)
         )
         is_first, self._is_first = self._is_first, False
         if not text and not (is_first and self._records.are_available):
@@ -268,15 +267,15 @@ class Reports:
         written = self._written(events)
         modules = []
         for kind, path, sha256 in events:
-            if kind == "module" and self._modules.get(path, "") != sha256:
-                self._modules[path] = sha256
+            if kind == "module" and self.modules.get(path, "") != sha256:
+                self.modules[path] = sha256
                 if path not in written and (sha256 is None or os.path.exists(path)):
                     modules.append([path] if sha256 is None else [path, sha256])
         opened = [(path, stamp) for kind, path, stamp in events if kind in ("read", "update")]
         reads = []
         for path, stamp in dict.fromkeys(opened):
             # Ignore reads of module files, which tracebacks and `inspect` cause.
-            if not stamp or path in written or path in self._modules or self._stored.has(path):
+            if not stamp or path in written or path in self.modules or self._stored.has(path):
                 continue
             reads.append({"path": path, "stats": _node_stats(stamp)})
         writes = [path for path in written if os.path.isfile(path)]
@@ -362,6 +361,15 @@ class Imports:
         packages, self._packages, self._is_reported = self._packages, {}, True
         version, prefix = sys.version.split()[0], os.path.realpath(sys.prefix)
         return {"environment": {"version": version, "prefix": prefix, "packages": packages}}
+
+
+@functools.cache
+def _open_counters() -> int:
+    """Returns a descriptor of this process's I/O counters, or -1 if it has none."""
+    try:
+        return os.open("/proc/self/io", os.O_RDONLY)
+    except OSError:
+        return -1
 
 
 def _has_children() -> bool:

@@ -132,6 +132,12 @@ def after_import(name: str, callback: Callable[[types.ModuleType], None]) -> Non
         callback(sys.modules[name])
 
 
+def remove_callbacks(owner: object) -> None:
+    """Removes the callbacks of ``after_import`` that are methods of this object."""
+    for callbacks in _callbacks.values():
+        callbacks[:] = [one for one in callbacks if getattr(one, "__self__", None) is not owner]
+
+
 class _LibraryFinder:
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
         if name not in _callbacks:

@@ -3,7 +3,8 @@
 It needs only the standard library. ``call-process.ts`` sends these requests:
 
     prepare, suits   only to a spare process, which starts before its function is known
-    load             the function, once
+    load             the function, once for each map
+    reset            between two maps, if both reuse processes
     call             a batch of calls, each of which is answered separately
 """
 
@@ -39,6 +40,7 @@ from . import (
     tracebacks,
 )
 from .ending import TERMINATED, Ending
+from .import_time import ImportTime
 from .spare import Spare
 from .warned import Warned
 
@@ -127,7 +129,8 @@ class Answers:
             sent, kept = [], []
             # The worker may want to replace a process that has run out of memory.
             lacks_memory = type(error).__name__.endswith("MemoryError")
-            head.update(outcome="failed", buffers=[], isLast=lacks_memory)
+            head["isDueToReuse"] = bool(calls.reuse and calls.reuse.may_be_due_to_reuse(error))
+            head.update(outcome="failed", buffers=[], isLast=lacks_memory or head["isDueToReuse"])
             has_quit = debugger.has_quit(error)
             shown = debugger.quit_error(error, calls.is_attached) if has_quit else error
             body = json.dumps(calls.failure(shown)).encode()
@@ -135,6 +138,9 @@ class Answers:
             if may_debug and os.getpid() == self._pid:
                 debugger.post_mortem(error, OWN_FILES)
         head["warned"] = (calls.warned and calls.warned.take()) or None
+        head["importMs"] = calls.import_time.take()
+        if calls.reuse:
+            calls.reuse.note_imports()
         self._flush()
         if os.getpid() != self._pid:
             # The function forked, and this is the child returning from it.
@@ -152,6 +158,9 @@ class Calls:
         self.reports: Any = None
         self.draws: Any = None
         self.warned: Any = None
+        #: Set if this process may serve further maps.
+        self.reuse: Any = None
+        self.import_time = ImportTime()
         self._function: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
@@ -160,7 +169,9 @@ class Calls:
         self.holds_arrays = False
         self._ending = ending
         self._finder = modules.StoredModules({}, {})
+        self._finder.listeners.append(self.import_time.note)
         self._observer: Any = None
+        self._records: Any = None
         #: A duplicate of stderr for markers, since a call may redirect the original.
         self._output = os.dup(2)
         #: The pickled arguments of the previous call.
@@ -192,12 +203,10 @@ class Calls:
             debugger.attach()
         else:
             debugger.refuse_breakpoints()
-        module, stored = modules.prepare(facts)
-        self._finder.replace(stored.texts, stored.paths)
-        self._observe(facts)
+        module = self._set_up_imports(facts)
         in_kernel = facts.get("pickled", {}).get("versions", {})
-        records = native.Records(facts.get("records"), self._observer.places)
-        self.reports = observe.Reports(self._observer, self._finder, in_kernel, records)
+        self._records = self._records or native.Records(facts.get("records"), self._observer.places)
+        self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._records)
         self.draws = draws.Draws(module)
         self.warned = Warned(facts.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**facts, "module": module})
@@ -216,6 +225,27 @@ class Calls:
         self._folder = os.getcwd()
         is_separate = not os.path.sameopenfile(self._output, self._answers)
         return is_separate and stat.S_ISSOCK(os.fstat(self._output).st_mode)
+
+    def reset(self, facts: dict[str, Any]) -> str | None:
+        """Unloads the function. Returns why this process cannot load the next one, if it cannot."""
+        if self.notebook is not None:
+            self.notebook.close()
+        self.warned.close()
+        self._function = self.notebook = self._stored = self.draws = self.warned = None
+        self._pickles = []
+        reason: str | None = self.reuse.reset(facts, self.reports.modules)
+        return reason
+
+    def _set_up_imports(self, facts: dict[str, Any]) -> str:
+        """Returns the name of the function's module."""
+        self._observe(facts)
+        if facts.get("isKept") and self.reuse is None:
+            from .reuse import Reuse
+
+            self.reuse = Reuse(facts, self._finder, self._observer.places)
+        module, stored = modules.prepare(facts)
+        self._finder.replace(stored.texts, stored.paths)
+        return module
 
     def _choose_function(self, facts: dict[str, Any]) -> None:
         """Sets the function, and the rule for storing its results."""

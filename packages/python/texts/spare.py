@@ -26,7 +26,7 @@ class Spare:
         search_path.apply(path)
         # Installing or removing a package changes its folder on `sys.path`.
         installed = [one for one in sys.path if one.endswith("-packages")]
-        self._stamps = {one: _stamp(one) for one in installed}
+        self._stamps = {one: stamp(one) for one in installed}
         #: Whether each path that an import checked existed.
         self._existed: dict[str, bool] = {}
         with self._noting_lookups():
@@ -35,7 +35,7 @@ class Spare:
         modules = [one for one in list(sys.modules.values()) if type(one) is type(sys)]
         files = [vars(one).get("__file__") for one in modules]
         files += [sys.executable, *(one for _, one, _ in observer.events)]
-        self._stamps.update({one: _stamp(one) for one in files if isinstance(one, str)})
+        self._stamps.update({one: stamp(one) for one in files if isinstance(one, str)})
 
     @contextlib.contextmanager
     def _noting_lookups(self) -> Iterator[None]:
@@ -47,9 +47,9 @@ class Spare:
             # Record only during the imports, since a package may keep the wrapper.
             if os.stat is not _stat and isinstance(path, (str, os.PathLike)):
                 path = os.path.abspath(path)
-                self._existed[path] = _stamp(path) is not None
+                self._existed[path] = stamp(path) is not None
                 if function.__name__.endswith("dir"):
-                    self._stamps[path] = _stamp(path)
+                    self._stamps[path] = stamp(path)
             return function(*args, **keywords)
 
         vars(os).update({name: Opener(one, look) for name, one in originals.items()})
@@ -68,12 +68,13 @@ class Spare:
             and path == self._path
             and all(kind != "module" for kind, _, _ in self._observer.events)
             and sys.modules.keys().isdisjoint(users_modules)
-            and all(_stamp(one) == stamp for one, stamp in self._stamps.items())
+            and all(stamp(one) == before for one, before in self._stamps.items())
             and all(os.path.exists(one) == was for one, was in self._existed.items())
         )
 
 
-def _stamp(path: str) -> tuple[int, int] | None:
+def stamp(path: str) -> tuple[int, int] | None:
+    """The change time and inode of a file or folder, or None if it is missing."""
     try:
         status = _stat(path)
     except OSError:

@@ -47,6 +47,10 @@ class Warned:
         # The public `showwarning` will not do, since logging and astropy replace it.
         _warnings._showwarnmsg = self._intercept
 
+    def close(self) -> None:
+        """Stops intercepting, before the process serves another map."""
+        _warnings._showwarnmsg = self._show
+
     @contextlib.contextmanager
     def watching(self) -> Iterator[None]:
         """Surrounds a call."""

@@ -34,6 +34,7 @@ NAMES: dict[str, str] = {
     "local": "local",
     "python": "python",
     "calls_per_process": "callsPerProcess",
+    "reuse_processes": "reuseProcesses",
     "setup_timeout": "setupTimeout",
     "then": "thenCommand",
     "coordinator": "coordinator",

@@ -1,5 +1,5 @@
 // Runs one attempt of a call, with its preparation and time limit. Restarts a Python call in a new process
-// if earlier calls may have used up the memory.
+// if earlier calls may have used up the memory, or have imported a module that cannot be imported again.
 import { collectGenerator } from "@acme/runtime/task";
 import { pythonProcessLimits } from "../limits.js";
 import type { CurrentCall } from "./current-call.js";

@@ -223,7 +223,10 @@ export class CallWatch implements CallFiles {
     const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
     const opened = [...inputs.map(({ path, stamp }): FileRead => [path, stamp]), ...native.reads];
     const { reads, lasting } = seen.isImport
-      ? { reads: [], lasting: files.addLasting(opened) }
+      ? {
+          reads: [],
+          lasting: files.addImport(opened, seen.unrecorded).filter(([path]) => isInput(path)),
+        }
       : files.addCall(opened, this.#call.own, seen.caches);
     const modules = seen.modules.flatMap(([path, sha256 = sources.get(path)]) =>
       sha256 === undefined ? [] : [[path, sha256] as const],

@@ -72,7 +72,7 @@ test("a name is a coincidence if the next call has no such file of its own", () 
 test("each version of a lasting file is reported once", () => {
   const files = new LastingFiles("/p7");
   expect(files.hasAny).toBe(false);
-  expect(files.addLasting([read("a")])).toEqual([read("a")]);
+  expect(files.addImport([read("a")])).toEqual([read("a")]);
   expect(files.addCall([read("a"), read("a", 2)], ["x"]).lasting).toEqual([read("a", 2)]);
   expect(files.hasAny).toBe(true);
 });

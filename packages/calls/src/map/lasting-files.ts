@@ -61,8 +61,8 @@ interface CountedFiles {
 
 export class LastingFiles {
   readonly #cwd: string;
-  /** The file versions on which all later calls depend. */
-  readonly #lasting = new Set<string>();
+  /** The file versions on which all later calls depend, by their JSON text. */
+  readonly #lasting = new Map<string, FileRead>();
   /** Named files, indexed by one of the values in their path. */
   readonly #named = new Map<string, NamedFile[]>();
   /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
@@ -79,11 +79,22 @@ export class LastingFiles {
     return this.#lasting.size > 0;
   }
 
-  /** Marks files as lasting, such as those opened by an import. Returns the ones that were not lasting before. */
-  addLasting(reads: readonly FileRead[]): FileRead[] {
+  /**
+   * Records the files that the import of a map's function has opened, and returns all lasting files. Those
+   * of the process's earlier maps are among them, since the new run does not know them yet.
+   *
+   * @param unrecorded - the files that earlier maps have read without recording them here
+   */
+  addImport(opened: readonly FileRead[], unrecorded: readonly FileRead[] = []): FileRead[] {
+    this.#addLasting([...unrecorded, ...opened]);
+    return [...this.#lasting.values()];
+  }
+
+  /** Marks files as lasting. Returns the ones that were not lasting before. */
+  #addLasting(reads: readonly FileRead[]): FileRead[] {
     return reads.filter((read) => {
       const key = JSON.stringify(read);
-      return !this.#lasting.has(key) && this.#lasting.add(key);
+      return !this.#lasting.has(key) && this.#lasting.set(key, read);
     });
   }
 
@@ -108,7 +119,7 @@ export class LastingFiles {
     const ofCaches = caches.flatMap((cache) => this.#unexplained(cache, opened, inheritedReads));
     return {
       reads: [...opened, ...inheritedReads],
-      lasting: this.addLasting([...shared.map(({ read }) => read), ...ofCaches]),
+      lasting: this.#addLasting([...shared.map(({ read }) => read), ...ofCaches]),
     };
   }
 

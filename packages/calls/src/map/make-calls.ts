@@ -206,7 +206,7 @@ class TaskCalls {
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
           call.files?.end(true);
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
-          else if (measures || call.usage?.randomStates) usage = call.usage;
+          else if (measures || call.usage?.randomStates || call.usage?.importMs) usage = call.usage;
           value = this.#keep(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });

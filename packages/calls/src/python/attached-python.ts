@@ -5,7 +5,7 @@ import { onAbort } from "@acme/runtime";
 import { programLimits } from "../command/command-errors.js";
 import { programContext } from "../task-context.js";
 import type { PythonResult } from "./python-result.js";
-import { type PythonSpec, pythonCall } from "./slot-process.js";
+import { type PythonSpec, pythonCall } from "./python-spec.js";
 
 /**
  * @param stop - ends the process

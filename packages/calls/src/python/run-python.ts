@@ -4,7 +4,8 @@ import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { setCallVariables } from "../call-variables.js";
 import type { PythonReport, PythonResult } from "./python-result.js";
-import { type PythonSpec, type SpareSpec, startSpare, withProcess } from "./slot-process.js";
+import type { PythonSpec, SpareSpec } from "./python-spec.js";
+import { startSpare, withProcess } from "./slot-process.js";
 
 /**
  * Imports the function, unless it is already imported.

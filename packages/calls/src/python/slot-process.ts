@@ -1,78 +1,33 @@
 // Manages the Python processes of one executor thread: one for each active map, and possibly a spare for
-// the next map. Like programs, they are stopped together with their descendants.
+// the next map. Maps that reuse processes pass them on to each other. Like programs, the processes are
+// stopped together with their descendants.
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import {
-  CallProcess,
-  type HeldArrays,
-  KeywordArguments,
-  PythonException,
-  type ServedFunction,
-} from "@acme/python";
+import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
-import { type CallShare, callVariablesText } from "../call-variables.js";
+import { callVariablesText } from "../call-variables.js";
 import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
 import { UsageMeter } from "../command/usage-meter.js";
 import { isOutOfMemory } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
-import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
+import {
+  type ObservedFiles,
+  type ObservedProcess,
+  type ProgramContext,
+  programContext,
+} from "../task-context.js";
+import { isGpuDevice, openFilesOf, ProcessReads } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
-
-/** The description of a Python function that is sent to acme workers. */
-export interface PythonSpec {
-  /**
-   * Identifies one session (a start or resume) of a map. Sessions never share a process, because modules
-   * may be edited between them.
-   */
-  readonly id: string;
-  readonly executable: string;
-  readonly cwd: string;
-  readonly served: ServedFunction;
-  readonly keywords: Readonly<Record<string, unknown>>;
-  /** The process is replaced after this many calls. Undefined means no limit. */
-  readonly callsPerProcess?: number | undefined;
-  /** The slots and memory that the map has requested for each call. */
-  readonly slots?: number | undefined;
-  readonly memoryBytes?: number | undefined;
-  /** Whether the process runs with the library that records the files of compiled code. */
-  readonly observes?: boolean | undefined;
-}
-
-/** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
-export interface SpareSpec {
-  readonly like: PythonSpec;
-  readonly share: CallShare | undefined;
-  readonly gracePeriodMs: number | undefined;
-}
-
-/** Builds the request that the Python process receives for one call. */
-export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
-  const last = inputs.at(-1);
-  const own = last instanceof KeywordArguments ? last.entries : undefined;
-  const given = own === undefined ? inputs : inputs.slice(0, -1);
-  // For a pickled function, the last input refers to the pickled arguments, and the other inputs are only
-  // labels.
-  const args = "pickled" in spec.served ? given.slice(-1) : given;
-  const environment = callEnvironment(context);
-  const keywords = { ...spec.keywords, ...own };
-  return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
-}
-
-/** Returns the environment variables that identify a call. */
-export function callEnvironment(
-  call: Pick<ProgramContext, "taskId" | "seed" | "seed31" | "attempt" | "outputDir">,
-): Record<string, string> {
-  return {
-    ACME_TASK_ID: `${call.taskId}`,
-    ACME_SEED: `${call.seed}`,
-    ACME_SEED31: `${call.seed31}`,
-    ACME_ATTEMPT: `${call.attempt}`,
-    ACME_OUTPUT_DIR: call.outputDir ?? "",
-  };
-}
+import {
+  type PythonSpec,
+  packagesOf,
+  pythonCall,
+  type SpareSpec,
+  shareBytesOf,
+} from "./python-spec.js";
 
 type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
@@ -90,10 +45,6 @@ export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
   spare.prepare();
 }
 
-/** The installed modules that a function imports before any of its own code runs. */
-const packagesOf = ({ served }: PythonSpec): readonly string[] =>
-  ("pickled" in served && served.pickled?.packages) || [];
-
 export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
@@ -107,6 +58,10 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
   const startMs = performance.now();
   // Wait for the previous process to release its memory, GPU and open files.
   await retiring.get(spec.id);
+  for (const kept of [...idle.values()].reverse()) {
+    if (kept.isKeptFor(spec) && (await kept.passOn(spec, context, startMs)))
+      return kept.use(context, use);
+  }
   const candidate = spare;
   spare = undefined;
   if (candidate && (await candidate.adopt(spec, context, startMs)))
@@ -139,7 +94,12 @@ class SlotProcess implements ObservedProcess {
   #preparing: Promise<boolean> | undefined;
   /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
   readonly #mismatches: string[] = [];
+  /** Present if the process may serve further maps. */
+  #reads: ProcessReads | undefined;
+  /** The `PythonSpec.id` of the map that this process served before the current one. */
+  #previousId: string | undefined;
   #isLoaded = false;
+  /** The calls of all its maps. */
   #calls = 0;
   /** True if this process must not run another call. */
   #isSpent = false;
@@ -184,13 +144,9 @@ class SlotProcess implements ObservedProcess {
 
   /** Assigns this spare to a map. If it does not match the map's settings, kills it and returns false. */
   async adopt(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
-    const { gracePeriodMs = programLimits.gracePeriodMs, signal } = context;
+    const { signal } = context;
     const isAlike =
-      spec.executable === this.#spec.executable &&
-      spec.cwd === this.#spec.cwd &&
-      spec.observes === this.#spec.observes &&
-      gracePeriodMs === this.#graceMs &&
-      callVariablesText() === this.#variables &&
+      this.#wasStartedFor(spec, context) &&
       packagesOf(this.#spec).every((name) => packagesOf(spec).includes(name));
     const stopListening = onAbort(signal, () => this.#python.kill());
     const isReady = isAlike && this.#ended === undefined && (await this.#preparing);
@@ -204,6 +160,65 @@ class SlotProcess implements ObservedProcess {
     this.#spec = spec;
     this.#startMs = startMs;
     return true;
+  }
+
+  /** Whether a new process for this map would be started in the same way. */
+  #wasStartedFor(spec: PythonSpec, context: ProgramContext): boolean {
+    return (
+      spec.executable === this.#spec.executable &&
+      spec.cwd === this.#spec.cwd &&
+      spec.observes === this.#spec.observes &&
+      (context.gracePeriodMs ?? programLimits.gracePeriodMs) === this.#graceMs &&
+      callVariablesText() === this.#variables
+    );
+  }
+
+  /**
+   * Whether this process waits for a map such as this one. A map that has lost it is still running beside
+   * the one that took it, and the two must not take turns in reloading it.
+   */
+  isKeptFor({ id }: PythonSpec): boolean {
+    const isWaiting = idle.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
+    return isWaiting && this.#reads !== undefined && id !== this.#previousId;
+  }
+
+  /** Assigns this kept process to another map. If that is not safe, lets it exit and returns false. */
+  async passOn(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
+    clearTimeout(this.#timer);
+    idle.delete(this.#spec.id);
+    const stopListening = onAbort(context.signal, () => void this.#group?.stop());
+    const isWanted = spec.reusesProcesses && !context.needsNewProcess;
+    const reason = isWanted ? await this.#resetFor(spec, context) : undefined;
+    if (reason) context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
+    const suits = isWanted && reason === undefined && !context.signal.aborted;
+    // Wait until it has released its memory, GPU and open files.
+    if (!suits) await this.#close();
+    stopListening?.();
+    if (!suits) return false;
+    this.#previousId = this.#spec.id;
+    this.#spec = spec;
+    this.#startMs = startMs;
+    this.#isLoaded = false;
+    return true;
+  }
+
+  /** Unloads the last map's function. Returns why the process cannot serve this map, if it cannot. */
+  async #resetFor(spec: PythonSpec, context: ProgramContext): Promise<string | undefined> {
+    if (!this.#wasStartedFor(spec, context)) return "this map starts Python differently";
+    if (this.#calls >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
+    if (this.#holdsGpu()) return "it holds a GPU";
+    const reason =
+      this.#reads?.obstacle() ?? (await this.#python.reset(spec.served).catch(() => "it has died"));
+    this.#reads?.add(this.#takeFiles(false), spec.served, false);
+    const limitBytes = pythonProcessLimits.keptShare * shareBytesOf(spec);
+    return (
+      reason ??
+      ((this.#python.usage?.keptBytes ?? 0) > limitBytes ? "it uses much memory" : undefined)
+    );
+  }
+
+  #holdsGpu(): boolean {
+    return openFilesOf(this.#python.pid ?? 0).some(isGpuDevice);
   }
 
   /**
@@ -231,20 +246,21 @@ class SlotProcess implements ObservedProcess {
     ];
     let held: HeldArrays | undefined;
     try {
-      if (!this.#isLoaded) {
-        await this.#python.load(this.#spec.served).finally(() => this.#reportFiles(true));
-        this.#isLoaded = true;
-        context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
-        await this.#meter.stop(this.#python.usage);
-      }
+      if (!this.#isLoaded) await this.#load(context);
       this.#meter.start();
       const value = await use(this, context);
       held = this.#python.held;
       return value;
     } finally {
       this.#warnOfMismatches();
-      const { usage, randomStates } = this.#python;
-      context.usage = { ...(await this.#meter.stop(usage)), ...(randomStates && { randomStates }) };
+      const { usage, randomStates, importMs: inCallMs } = this.#python;
+      const importMs =
+        inCallMs === undefined || this.#reads ? 0 : inCallMs + (context.setUpMs ?? 0);
+      context.usage = {
+        ...(await this.#meter.stop(usage)),
+        ...(randomStates && { randomStates }),
+        ...(importMs > 0 && { importMs }),
+      };
       const finish = () => {
         for (const stopListening of listening) stopListening?.();
         return this.#afterUse(signal);
@@ -254,6 +270,23 @@ class SlotProcess implements ObservedProcess {
       else await finish();
       signal.throwIfAborted();
     }
+  }
+
+  async #load(context: ProgramContext): Promise<void> {
+    const { served, cwd, reusesProcesses } = this.#spec;
+    if (reusesProcesses) this.#reads ??= new ProcessReads(cwd);
+    try {
+      await this.#python.load(served, reusesProcesses);
+    } catch (error) {
+      // An initializer or a module may work only once in a process.
+      context.needsNewProcess ||= this.#previousId !== undefined && !context.signal.aborted;
+      throw error;
+    } finally {
+      this.#reportFiles(true);
+    }
+    this.#isLoaded = true;
+    context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
+    await this.#meter.stop(this.#python.usage);
   }
 
   async #afterUse(signal: AbortSignal): Promise<void> {
@@ -282,7 +315,7 @@ class SlotProcess implements ObservedProcess {
     const spec = this.#spec;
     const { batch } = this.#context;
     const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
-    const keptBytes = this.#growth.harmlessBytes(this.#shareBytes);
+    const keptBytes = this.#growth.harmlessBytes(shareBytesOf(this.#spec));
     // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
     // grown may have to be replaced after any call.
     const isSteady = this.#calls > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
@@ -312,6 +345,9 @@ class SlotProcess implements ObservedProcess {
           "it ran out of memory in a Python process that had made earlier calls, and was started " +
             "again in a new one",
         );
+      } else if (this.#python.isDueToReuse) {
+        this.#isSpent = true;
+        context.needsNewProcess = true;
       }
       throw error;
     } finally {
@@ -328,8 +364,8 @@ class SlotProcess implements ObservedProcess {
     }
   }
 
-  /** Reports the files that Python used. A crashed process reports none, and may have written to any file. */
-  #reportFiles(isImport: boolean): void {
+  /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
+  #takeFiles(isImport: boolean): ObservedFiles {
     const none = { reads: [], writes: [], modules: [], wroteNothing: false };
     const { files } = this.#python;
     // Python passes on the library's records after each call, unless it runs without the library.
@@ -339,7 +375,15 @@ class SlotProcess implements ObservedProcess {
         : isImport
           ? this.#observed?.read()
           : undefined;
-    this.#context.files?.observe(this, { ...none, ...files, native, isImport });
+    return { ...none, ...files, native, isImport };
+  }
+
+  #reportFiles(isImport: boolean): void {
+    const seen = this.#takeFiles(isImport);
+    const { files: watch } = this.#context;
+    const unrecorded = watch && isImport ? this.#reads?.takeUnrecorded() : undefined;
+    this.#reads?.add(seen, this.#spec.served, watch !== undefined);
+    watch?.observe(this, { ...seen, unrecorded });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
     }
@@ -355,17 +399,11 @@ class SlotProcess implements ObservedProcess {
     );
   }
 
-  /** The part of the worker's memory that a call may use; infinite outside of a worker. */
-  get #shareBytes(): number {
-    const { slots = 1, memoryBytes = 0 } = this.#spec;
-    return Math.max(slots * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY), memoryBytes);
-  }
-
   #hasGrownTooLarge(): boolean {
     const { usage } = this.#python;
     if (usage === undefined) return false;
     this.#growth.add(usage);
-    return this.#growth.isTooLarge(this.#shareBytes, () => process.memoryUsage.rss());
+    return this.#growth.isTooLarge(shareBytesOf(this.#spec), () => process.memoryUsage.rss());
   }
 
   #rest(): void {
@@ -375,7 +413,14 @@ class SlotProcess implements ObservedProcess {
     const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
     for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void other.#close();
     idle.set(this.#spec.id, this);
-    this.#timer = setTimeout(() => void this.#close(), idleMs).unref();
+    this.#timer = setTimeout(() => this.#expire(), idleMs).unref();
+  }
+
+  /** Closes an idle process, or lets it wait longer for the next map. */
+  #expire(): void {
+    const { idleMs, keptMs } = pythonProcessLimits;
+    if (this.#reads === undefined || this.#holdsGpu()) void this.#close();
+    else this.#timer = setTimeout(() => void this.#close(), keptMs - idleMs).unref();
   }
 
   /** Closes the process in the background, so that its exit delays no result and counts towards no time limit. */

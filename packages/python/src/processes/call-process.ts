@@ -131,6 +131,10 @@ export class CallProcess {
   randomStates: Readonly<Record<string, string>> | undefined;
   /** The categories of the warnings that the last call showed. Undefined if it showed none, or crashed. */
   warned: readonly string[] | undefined;
+  /** How long the last request spent on imports. Undefined if the process has imported little. */
+  importMs: number | undefined;
+  /** Whether the last request failed while it imported a module that an earlier map had imported too. */
+  isDueToReuse = false;
   /** The file activity reported in the last answer. Undefined if the last request was not answered. */
   files: ProcessFiles | undefined;
   /** The arrays of the last result that are still in Python, if any. */
@@ -202,9 +206,28 @@ export class CallProcess {
     return (await this.#ask({ ...served, op: "suits" })) === true;
   }
 
-  /** Imports the function. @throws PythonException, PythonCrashError */
-  async load(served: ServedFunction): Promise<void> {
+  /**
+   * Unloads the function, so that the process can load that of another map.
+   *
+   * @returns why it cannot, or undefined if it can
+   * @throws PythonException, PythonCrashError
+   */
+  async reset(next: ServedFunction): Promise<string | undefined> {
+    this.#sent = [];
+    this.#placeholders = [];
+    const keptBytes = this.usage?.keptBytes ?? 0;
+    return ((await this.#ask({ ...next, op: "reset", keptBytes })) as string | null) ?? undefined;
+  }
+
+  /**
+   * Imports the function.
+   *
+   * @param isKept - whether the process may be {@link reset} later
+   * @throws PythonException, PythonCrashError
+   */
+  async load(served: ServedFunction, isKept = false): Promise<void> {
     const rules = {
+      isKept,
       by_name: keywordRule(),
       isAttached: this.#isAttached,
       marker: this.#output.marker,
@@ -281,10 +304,15 @@ export class CallProcess {
   async nextAnswer(): Promise<unknown> {
     this.files = undefined;
     this.warned = undefined;
+    this.importMs = undefined;
+    this.isDueToReuse = false;
     this.durationMs = 0;
     this.#output.next();
     const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#next()));
-    const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = parsed(head);
+    const answer = parsed(head);
+    const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = answer;
+    this.importMs = answer.importMs ?? undefined;
+    this.isDueToReuse = answer.isDueToReuse === true;
     this.usage = usage;
     this.randomStates = randomStates ?? undefined;
     this.warned = warned ?? undefined;

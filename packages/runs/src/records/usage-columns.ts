@@ -9,6 +9,8 @@ export interface CallUsage {
   readonly inThread?: true | undefined;
   /** For a Python function, digests of the states of the random generators that it used without seeding them. */
   readonly randomStates?: Readonly<Record<string, string>> | undefined;
+  /** How long a Python call has waited for large packages in a process that is not reused. Not stored. */
+  readonly importMs?: number | undefined;
 }
 
 export interface MeasuredCall extends CallUsage {

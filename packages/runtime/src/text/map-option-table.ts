@@ -220,6 +220,11 @@ const resources = {
     check: "positiveCount",
     kept: true,
   },
+  reuseProcesses: {
+    help: "keep the Python processes, with their imports, for the next map",
+    python: "reuse_processes",
+    check: "boolean",
+  },
   setupTimeout: {
     flag: "--setup-timeout <seconds>",
     help: "how long to wait for the first worker",

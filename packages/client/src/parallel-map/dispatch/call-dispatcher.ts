@@ -462,7 +462,9 @@ export class CallDispatcher {
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
     this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
-    if (usage && usage !== "found") this.#tellOfDraws(index, usage);
+    const { importMs = 0, ...measured } = (usage !== "found" && usage) || {};
+    this.#report.importMs = Math.max(this.#report.importMs, importMs);
+    this.#tellOfDraws(index, measured);
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};
@@ -470,7 +472,7 @@ export class CallDispatcher {
       const ran =
         usage === "found"
           ? { attempt: attempts }
-          : { attempt: attempts, worker, host, job, ms: durationMs, ...usage, warned };
+          : { attempt: attempts, worker, host, job, ms: durationMs, ...measured, warned };
       if (attempts > 0) this.#folder.finished(index, written, ran);
       return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }

@@ -75,7 +75,7 @@ export class LocalWorkers {
    * otherwise.
    *
    * @param spare - the Python process that each worker should start for the next map; undefined if this map
-   *   ran no call
+   *   ran no call, or if its processes are to stay
    */
   async release(spare?: SpareSpec): Promise<void> {
     const isClean = keepsWarm && (spare === undefined || (await this.#renew(spare)));

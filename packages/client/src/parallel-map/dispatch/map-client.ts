@@ -114,13 +114,11 @@ export async function withClient<T>(
   }
 }
 
+/** Returns undefined if the map's own processes stay for the next map. */
 function spareFor(definition: MapDefinition) {
   const { python, gracePeriodMs } = definition.options;
-  return {
-    like: pythonSpecOf(definition, python as string, []),
-    share: shareOf(definition),
-    gracePeriodMs,
-  };
+  const like = pythonSpecOf(definition, python as string, []);
+  return like.reusesProcesses ? undefined : { like, share: shareOf(definition), gracePeriodMs };
 }
 
 function originOf({ client }: MapClientOptions): string {

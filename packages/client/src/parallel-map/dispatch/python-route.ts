@@ -11,7 +11,7 @@ import {
   type PythonSpec,
   startPython,
 } from "@acme/calls";
-import { decodePython } from "@acme/config";
+import { decodePython, loadConfig } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { readSource, type Source } from "@acme/runs";
@@ -147,6 +147,10 @@ export function pythonSpecOf(
     rank: rankOf(storageRules(options).layout?.slot),
   } as const;
   const { slots, memoryBytes } = taskNeeds(options);
+  const reusesProcesses =
+    options.reuseProcesses ?? loadConfig().getBoolean("map.reuse-processes", false);
+  // The files that a kept process has read matter to later maps, even if this one stores nothing.
+  const needsFiles = reusesProcesses || (options.output !== "memory" && options.output !== "none");
   return {
     id: randomUUID(),
     executable,
@@ -156,7 +160,8 @@ export function pythonSpecOf(
     callsPerProcess: options.callsPerProcess,
     slots,
     memoryBytes,
-    observes: options.output !== "memory" && options.output !== "none" && wantsObservation(options),
+    observes: needsFiles && wantsObservation(options),
+    reusesProcesses,
   };
 }
 

@@ -130,6 +130,12 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    */
   readonly callsPerProcess?: number | undefined;
   /**
+   * Whether the processes of a `python()` function stay for the next map with this option, which saves it the
+   * imports of installed packages. That needs workers that outlive the map. Default: the setting
+   * `map.reuse-processes`, else false.
+   */
+  readonly reuseProcesses?: boolean | undefined;
+  /**
    * Whether to shut down the cluster afterwards. `"auto"` (default): only if the map started it; true: always; false:
    * never, and a newly started cluster becomes the current client.
    */

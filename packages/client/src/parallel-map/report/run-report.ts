@@ -25,6 +25,8 @@ export interface MapReport {
   readonly failedIndexes: readonly number[];
   /** Elapsed time in milliseconds. */
   readonly elapsedMs: number;
+  /** @internal The longest time that a call has waited for the imports of large Python packages. */
+  readonly importMs: number;
 }
 
 export class MapReportBuilder implements MapReport {
@@ -33,6 +35,7 @@ export class MapReportBuilder implements MapReport {
   done = 0;
   resumed = 0;
   retried = 0;
+  importMs = 0;
   readonly failures: MapFailure[] = [];
   readonly failedIndexes: number[] = [];
   /** The number of failures of each kind, including failures whose details are not kept. */

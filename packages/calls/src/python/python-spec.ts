@@ -1,0 +1,68 @@
+// Describes a map's Python function to a worker, and each of its calls to the Python process.
+import { KeywordArguments, type ServedFunction } from "@acme/python";
+import { runningTask } from "@acme/runtime/task";
+import type { CallShare } from "../call-variables.js";
+import type { ProgramContext } from "../task-context.js";
+
+/** The description of a Python function that is sent to acme workers. */
+export interface PythonSpec {
+  /**
+   * Identifies one session (a start or resume) of a map. Each session imports the user's modules anew,
+   * because they may have been edited in between.
+   */
+  readonly id: string;
+  readonly executable: string;
+  readonly cwd: string;
+  readonly served: ServedFunction;
+  readonly keywords: Readonly<Record<string, unknown>>;
+  /** The process is replaced after this many calls. Undefined means no limit. */
+  readonly callsPerProcess?: number | undefined;
+  /** The slots and memory that the map has requested for each call. */
+  readonly slots?: number | undefined;
+  readonly memoryBytes?: number | undefined;
+  /** Whether the process runs with the library that records the files of compiled code. */
+  readonly observes?: boolean | undefined;
+  /** Whether to take over a process of an earlier map, and to keep the process for a later one. */
+  readonly reusesProcesses?: boolean | undefined;
+}
+
+/** Describes a spare process by the map that has just ended, since the next map is likely to be similar. */
+export interface SpareSpec {
+  readonly like: PythonSpec;
+  readonly share: CallShare | undefined;
+  readonly gracePeriodMs: number | undefined;
+}
+
+/** Builds the request that the Python process receives for one call. */
+export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
+  const last = inputs.at(-1);
+  const own = last instanceof KeywordArguments ? last.entries : undefined;
+  const given = own === undefined ? inputs : inputs.slice(0, -1);
+  // For a pickled function, the last input refers to the pickled arguments, and the other inputs are only
+  // labels.
+  const args = "pickled" in spec.served ? given.slice(-1) : given;
+  const environment = callEnvironment(context);
+  const keywords = { ...spec.keywords, ...own };
+  return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
+}
+
+/** Returns the environment variables that identify a call. */
+export function callEnvironment(
+  call: Pick<ProgramContext, "taskId" | "seed" | "seed31" | "attempt" | "outputDir">,
+): Record<string, string> {
+  return {
+    ACME_TASK_ID: `${call.taskId}`,
+    ACME_SEED: `${call.seed}`,
+    ACME_SEED31: `${call.seed31}`,
+    ACME_ATTEMPT: `${call.attempt}`,
+    ACME_OUTPUT_DIR: call.outputDir ?? "",
+  };
+}
+
+/** The installed modules that a function imports before any of its own code runs. */
+export const packagesOf = ({ served }: PythonSpec): readonly string[] =>
+  ("pickled" in served && served.pickled?.packages) || [];
+
+/** The part of the worker's memory that a call may use; infinite outside of a worker. */
+export const shareBytesOf = ({ slots = 1, memoryBytes = 0 }: PythonSpec): number =>
+  Math.max(slots * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY), memoryBytes);

@@ -1,0 +1,281 @@
+"""Prepares a process that has served one map for the next, if that is safe.
+
+The next map keeps the installed packages, and gets everything else anew: ``__main__``, the user's
+modules, the seeds of the global generators, the working directory, ``sys.path`` and the
+environment variables. Whatever cannot be reset is a reason to replace the process. The worker
+checks the data files, the memory and the GPUs; see ``kept-process.ts``.
+"""
+
+from __future__ import annotations
+
+import dis
+import gc
+import hashlib
+import importlib
+import multiprocessing
+import os
+import random
+import sys
+import types
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from . import modules, pools, versions
+from .places import OWN_FOLDER, PACKAGE_FOLDER
+from .spare import stamp
+
+#: Garbage among the objects of earlier maps is collected once memory has grown by this factor.
+FULL_COLLECTION_GROWTH = 1.1
+#: The size of the state of Numba's Mersenne Twister.
+NUMBA_SEED_BYTES = 624 * 4
+
+_STANDARD_LIBRARY = (os.path.dirname(os.__file__), "<frozen ")
+
+
+class Reuse:
+    """Create it before the first map changes ``sys.path``."""
+
+    def __init__(self, facts: dict[str, Any], finder: modules.StoredModules, places: Any) -> None:
+        self._finder, self._places = finder, places
+        self._setup = _setup_of(facts)
+        self._folder = os.getcwd()
+        self._folder_inode = os.stat(".").st_ino
+        self._path = list(sys.path)
+        self._main = sys.modules["__main__"]
+        #: The variables that every map starts with, which include those that libraries have set.
+        self._environment = dict(os.environ)
+        #: The modules that stay, and the versions of their files and of the folders of packages.
+        self._installed: set[str] = set()
+        folders = [*sys.path, *(one for one, _ in modules.folders_of(facts)[1])]
+        packages = [one for one in folders if one.endswith("-packages")]
+        self._stamps = {one: stamp(one) for one in [sys.executable, *packages]}
+        self._module_count = 0
+        #: The top-level names of the user's modules, and one that a library may have kept.
+        self._users_names: set[str] = set()
+        self._held: str | None = None
+        #: The files of the user's modules that earlier maps have imported.
+        self._imported_before: set[str] = set()
+        self._collected_bytes = 0
+        # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
+        self._add_installed(dict(sys.modules))
+        finder.listeners.append(self._note_code)
+        for name in ("putenv", "unsetenv"):
+            setattr(os, name, self._noting_variable(getattr(os, name)))
+
+    def note_imports(self) -> None:
+        """Records the versions of the packages that the last request has imported."""
+        if len(sys.modules) != self._module_count:
+            self._module_count = len(sys.modules)
+            new = self._new_modules()
+            self._add_installed({k: one for k, one in new.items() if not self._is_users(one)})
+
+    def may_be_due_to_reuse(self, error: BaseException) -> bool:
+        """Whether an error comes from importing a module again. Some can be imported only once."""
+        entry = error.__traceback__
+        while entry is not None:
+            code = entry.tb_frame.f_code
+            if code.co_name == "<module>" and code.co_filename in self._imported_before:
+                return True
+            entry = entry.tb_next
+        return False
+
+    def reset(self, facts: dict[str, Any], imported: dict[str, str | None]) -> str | None:
+        """Unloads the last map. Returns why the process cannot serve the next, if it cannot.
+
+        ``imported`` has the hash of each module of the user's by path, or None if it was stored.
+        """
+        if _inode_of(self._folder) != self._folder_inode:
+            return "the working directory has changed"
+        os.chdir(self._folder)
+        self._module_count = 0
+        self.note_imports()
+        reason = self._changed_setup(facts) or self._changed_module(facts, imported)
+        if reason is not None:
+            return reason
+        self._imported_before.update(imported)
+        self._unload()
+        self._collect_garbage(facts["keptBytes"])
+        if multiprocessing.active_children():
+            return "it has a process pool, which holds your modules"
+        _seed_generators()
+        return None
+
+    def _new_modules(self) -> dict[str, Any]:
+        loaded = sys.modules.copy()
+        return {name: loaded[name] for name in loaded.keys() - self._installed}
+
+    def _add_installed(self, installed: dict[str, Any]) -> None:
+        self._installed.update(installed)
+        files = filter(None, map(_file_of, installed.values()))
+        self._stamps.update({one: stamp(one) for one in files if one not in self._stamps})
+
+    def _is_users(self, module: Any) -> bool:
+        if path := _file_of(module):
+            return self._finder.has(path) or self._places.is_users_module(os.path.abspath(path))
+        # A namespace package has only folders.
+        folders = getattr(versions.members_of(module).get("__path__"), "_path", ())
+        return any(self._places.is_users_module(os.path.abspath(one) + "/") for one in folders)
+
+    def _changed_setup(self, facts: dict[str, Any]) -> str | None:
+        setup = _setup_of(facts)
+        for name in setup.keys() | self._setup.keys():
+            if setup.get(name) != self._setup.get(name):
+                return f"{name} has changed"
+        is_same = all(stamp(path) == before for path, before in self._stamps.items())
+        return None if is_same else "an installed package has changed"
+
+    def _changed_module(self, facts: dict[str, Any], imported: dict[str, str | None]) -> str | None:
+        if self._held is not None:
+            return f"an installed package has imported your module {self._held}"
+        users = self._new_modules()
+        compiled = [name for name, one in users.items() if _is_compiled(one)]
+        if compiled and imported:
+            return f"your compiled module {compiled[0]} may refer to your other modules"
+        texts = {**facts.get("texts", {})}
+        if "path" in facts:
+            texts[facts["path"]] = facts["text"]
+        # Importing an edited module would not replace what its old version has registered.
+        for path, sha256 in imported.items():
+            before = sha256 or _hash(self._finder.texts[path].encode())
+            if before != (_hash(texts[path].encode()) if path in texts else _hash_of_file(path)):
+                return f"{path} has changed"
+        for name in _top_names(texts, modules.project_of(facts)):
+            if name in self._installed:
+                return f"your module {name} has the name of an installed one"
+        return None
+
+    def _unload(self) -> None:
+        # A compiled module cannot be initialized twice. The worker watches its file.
+        for name, module in self._new_modules().items():
+            if not _is_compiled(module):
+                del sys.modules[name]
+        self._users_names.clear()
+        sys.modules["__main__"] = self._main
+        pools.current_call = None
+        # Some packages add a folder of their own, from which they import later.
+        added = [one for one in sys.path if one not in self._path and _is_in_package(str(one))]
+        sys.path[:] = self._path + added
+        importlib.invalidate_caches()
+        for name in os.environ.keys() - self._environment.keys():
+            del os.environ[name]
+        os.environ.update({k: v for k, v in self._environment.items() if os.environ.get(k) != v})
+
+    def _collect_garbage(self, kept_bytes: int) -> None:
+        """Frees the last map's variables, and thereby closes their files.
+
+        What remains is frozen, since searching the packages' objects takes longer than a small map.
+        """
+        if kept_bytes > self._collected_bytes * FULL_COLLECTION_GROWTH:
+            self._collected_bytes = kept_bytes
+            gc.unfreeze()
+        gc.collect()
+        gc.freeze()
+
+    def _note_code(self, name: str, code: types.CodeType, is_users: bool) -> None:
+        """Notices a library that imports a module of the user's, and may keep the old one."""
+        if is_users:
+            self._users_names.add(name.partition(".")[0])
+            if _is_called_by_package():
+                self._held = name
+        elif any(one.partition(".")[0] in self._users_names for one in code.co_names):
+            names = self._users_names.intersection(_absolute_imports(code))
+            self._held = min(names, default=self._held)
+
+    def _noting_variable(self, change: Callable[..., None]) -> Callable[..., None]:
+        """Wraps ``putenv`` or ``unsetenv``. Libraries set variables only when first imported."""
+
+        def changing(name: Any, *value: Any) -> None:
+            change(name, *value)
+            if _is_called_by_package():
+                self._environment.pop(os.fsdecode(name), None)
+                self._environment.update({os.fsdecode(name): os.fsdecode(one) for one in value})
+
+        return changing
+
+
+def _setup_of(facts: dict[str, Any]) -> dict[str, Any]:
+    """Returns what must be equal for two maps of one process, by its name in a message."""
+    setup: dict[str, Any] = {"the module search path": modules.folders_of(facts)}
+    if "pickled" in facts:
+        from .archive import Entries
+
+        entries = Entries(facts["pickled"])
+        for name in entries.names:
+            if name.startswith("settings of "):
+                setup[name.replace("settings", "a setting", 1)] = entries.read(name)
+            elif name == "process":
+                setup["the initializer"] = _hash(entries.read(name))
+    return setup
+
+
+def _is_called_by_package() -> bool:
+    """Whether the nearest caller outside the standard library and these hooks is installed."""
+    frame: types.FrameType | None = sys._getframe()
+    while frame is not None:
+        path = frame.f_code.co_filename
+        is_hook = path in (__file__, modules.__file__)
+        # cloudpickle only imports what a pickle names.
+        if not is_hook and "/cloudpickle/" not in path:
+            if path.startswith(OWN_FOLDER):
+                return False
+            if _is_in_package(path) or not path.startswith(_STANDARD_LIBRARY):
+                return _is_in_package(path)
+        frame = frame.f_back
+    return False
+
+
+def _absolute_imports(code: types.CodeType) -> Iterator[str]:
+    """Yields the top-level names that a module's body imports."""
+    steps = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
+    for level, step in zip(steps, steps[2:]):
+        if step.opname == "IMPORT_NAME" and level.argval == 0:
+            yield step.argval.partition(".")[0]
+
+
+def _top_names(paths: dict[str, str], folders: list[str]) -> Iterator[str]:
+    """Yields the names under which an import would find these files in these folders."""
+    for path in paths:
+        place = path.removesuffix("/__init__.py").removesuffix(".py")
+        if os.path.dirname(place) in folders:
+            yield os.path.basename(place)
+
+
+def _seed_generators() -> None:
+    """Otherwise processes that the last map has seeded alike would draw the same numbers."""
+    random.seed()
+    if "numpy.random" in sys.modules:
+        sys.modules["numpy.random"].seed()
+    if "torch" in sys.modules:
+        sys.modules["torch"].default_generator.seed()
+    if numba := sys.modules.get("numba._helperlib"):
+        for state in (numba.rnd_get_py_state_ptr(), numba.rnd_get_np_state_ptr()):
+            numba.rnd_seed(state, os.urandom(NUMBA_SEED_BYTES))
+
+
+def _file_of(module: Any) -> str | None:
+    path = versions.members_of(module).get("__file__")
+    return path if isinstance(path, str) else None
+
+
+def _is_compiled(module: Any) -> bool:
+    return (_file_of(module) or "").endswith((".so", ".pyc"))
+
+
+def _is_in_package(path: str) -> bool:
+    return PACKAGE_FOLDER.search(f"{path}/") is not None
+
+
+def _inode_of(path: str) -> int | None:
+    return (stamp(path) or (None, None))[1]
+
+
+def _hash(data: bytes) -> str:
+    return hashlib.sha256(data).hexdigest()
+
+
+def _hash_of_file(path: str) -> str | None:
+    try:
+        with open(path, "rb") as file:
+            return _hash(file.read())
+    except OSError:
+        return None
