@@ -19,6 +19,7 @@ const figures: Result["figures"] = {
   "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3), node: spread(1) },
   "first map (s)": { acme: spread(2), joblib: spread(1) },
   "later map (s)": { acme: spread(0.2), dask: spread(0.3), joblib: spread(0.01) },
+  "later map in new processes (s)": { acme: spread(4) },
 };
 
 const table = tableOf({ systems: ["acme", "dask", "floor", "joblib", "node"], figures });
@@ -39,7 +40,7 @@ it("gives the page and the README the same figures of everyday maps", () => {
   expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× | 1.00× |");
   expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× | 2.50× |");
   const rows = everydayHeadlines(record);
-  expect(rows).toHaveLength(4);
+  expect(rows).toHaveLength(5);
   for (const cells of rows) expect(text).toContain(cells.join(" | "));
 });
 

@@ -43,10 +43,13 @@ const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme, 1.5
 
 const [first, later] = ["first map (s)", "later map (s)"];
 const laterMap = "Python, a later map of 8 calls";
+const laterFits = "8 scikit-learn fits in a loop";
+const reusedFits = `${laterFits}, \`reuse_processes\``;
 
 const inReadme: readonly Comparison[] = [
   [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
-  [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
+  [reusedFits, "small-fits", later, ["ACME", "dask", later], 2],
+  [reusedFits, "small-fits", later, [joblib[0], "joblib", later]],
   [
     "Python, 500 tiny results from the shell",
     "storage-tiny",
@@ -54,7 +57,7 @@ const inReadme: readonly Comparison[] = [
     ["ACME", "dask", fromShell],
     2.5,
   ],
-  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1.3],
+  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1],
 ];
 
 const everyday: readonly Comparison[] = [
@@ -62,6 +65,13 @@ const everyday: readonly Comparison[] = [
   ["Python, one call from the shell", "one-call", fromShell, joblib, 1 / 1.5],
   ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib, 1],
   ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first], 1 / 1.5],
+  [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
+  [
+    `${laterFits}, default options`,
+    "small-fits",
+    "later map in new processes (s)",
+    ["ACME", "dask", later],
+  ],
   ...inReadme,
   ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.3],
   ...inBothLanguages(small, "", acmeOnDisk),

@@ -10,9 +10,16 @@ import { commandSeconds } from "./results.js";
 const pauseSeconds = 2;
 const starts = 9;
 
-async function inOneProcess(repetition: Repetition): Promise<Sample> {
+interface Loop {
+  readonly work: "double" | "fit";
+  readonly maps: number;
+  readonly pauseSeconds: number;
+  readonly reusesProcesses?: true;
+}
+
+async function inOneProcess(repetition: Repetition, loop: Loop): Promise<Sample> {
   const { checkout, folder, quick } = repetition;
-  const command = repetition.command("small-maps.py", { maps: quick ? 2 : 4, pauseSeconds });
+  const command = repetition.command("small-maps.py", { ...loop, ...(quick && { maps: 2 }) });
   const env = { PYTHONPATH: join(checkout, "python/src"), ACME_NODE: process.execPath };
   await execa("sync");
   const { first, later } = await repetition.figuresOf({ ...command, env, cwd: folder });
@@ -40,7 +47,23 @@ export const smallMaps: readonly Workload[] = [
     others: ["dask", "joblib"],
     environment: "esi-acme",
     insecure: true,
-    run: inOneProcess,
+    run: (repetition) => inOneProcess(repetition, { work: "double", maps: 4, pauseSeconds }),
+  },
+  {
+    name: "small-fits",
+    measures:
+      "the same without pauses, for a function that imports pandas and scikit-learn and fits a line. " +
+      "acme reuses processes",
+    others: ["dask", "joblib"],
+    environment: "esi-acme-fits",
+    insecure: true,
+    async run(repetition) {
+      const loop = { work: "fit", pauseSeconds: 0 } as const;
+      const reused = await inOneProcess(repetition, { ...loop, maps: 10, reusesProcesses: true });
+      if (!repetition.isOurs) return reused;
+      const fresh = await inOneProcess(repetition, { ...loop, maps: 3 });
+      return { ...reused, "later map in new processes (s)": fresh["later map (s)"]! };
+    },
   },
   {
     name: "one-call",

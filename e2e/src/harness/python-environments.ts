@@ -106,6 +106,7 @@ const shared = {
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
   "esi-acme": ["esi-acme", "dask", "joblib"],
+  "esi-acme-fits": ["esi-acme", "dask", "joblib", "pandas", "scikit-learn"],
   ray: ["ray"],
   hyperqueue: ["hyperqueue"],
   snakemake: ["snakemake"],

@@ -50,6 +50,19 @@ it("a process ends after callsPerProcess calls, before the next one starts", asy
   expect(project.read("rows")).toBe("7\n7\nthread\nexit\n");
 });
 
+it("reuseProcesses imports the file again in the same process, until it is edited", async () => {
+  const text =
+    "import os\nmade = []\ndef f(x):\n    made.append(x)\n    return [os.getpid(), made]";
+  using project = new FunctionProject({ "a.py": text });
+  const call = async (x: number) =>
+    ((await project.values("a.py", [x], { client, reuseProcesses: true })) as unknown[][])[0]!;
+  const [pid] = await call(1);
+  expect(await call(2)).toEqual([pid, [2]]);
+  project.write("a.py", text.replace("[]", "[0]"));
+  const [other, made] = await call(3);
+  expect([other === pid, made]).toEqual([false, [0, 3]]);
+});
+
 it("a resumed run keeps --calls-per-process", async () => {
   using project = new FunctionProject({ "a.py": "import os\ndef f(x): return os.getpid()" });
   await project.acme(["map", "a.py#f", "-i", "0:4", "-o", "out", "--calls-per-process", "1"]);

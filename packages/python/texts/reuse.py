@@ -214,7 +214,9 @@ def _is_called_by_package() -> bool:
     while frame is not None:
         path = frame.f_code.co_filename
         is_hook = path in (__file__, modules.__file__)
-        # cloudpickle only imports what a pickle names.
+        # Unpicklers, such as those of joblib, PyTorch and cloudpickle, do not keep the module.
+        if frame.f_code.co_name == "find_class":
+            return False
         if not is_hook and "/cloudpickle/" not in path:
             if path.startswith(OWN_FOLDER):
                 return False

@@ -231,7 +231,7 @@ class Calls:
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()
-        self._function = self.notebook = self._stored = self.draws = self.warned = None
+        self._function = self.notebook = self.draws = self.warned = None
         self._pickles = []
         reason: str | None = self.reuse.reset(facts, self.reports.modules)
         return reason

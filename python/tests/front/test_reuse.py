@@ -47,7 +47,8 @@ PyMODINIT_FUNC PyInit_fast(void) {
 
 
 def results(function, inputs=(0,), **options):
-    options = {"local": True, "n_workers": 1, "reuse_processes": True, **options}
+    # With a worker per CPU each has one slot, and a map of one call starts only one of them.
+    options = {"local": True, "n_workers": os.cpu_count(), "reuse_processes": True, **options}
     pmap = ParallelMap(function, list(inputs), **options)
     pmap.compute(verbose=False)
     return list(pmap.results)
@@ -137,7 +138,7 @@ class Reuse(WithLibrary):
         expect((1, 1, 28))
         Path("lab.py").write_text("K = 2")
         expect((2, 1, 28), output_dir="edited")
-        [log] = Path("edited").rglob("*0.log")
+        [log] = Path("edited").rglob("values_0.log")
         self.assertRegex(log.read_text(), "not reused, because .*lab.py has changed")
         Path("site-packages/a_library.py").write_text("VERSION = 3")
         expect((2, 3, 28))
@@ -176,7 +177,14 @@ class Reuse(WithLibrary):
             a_library.pool = multiprocessing.Pool(1)
             return os.getpid()
 
-        Path("lab.py").write_text("K = 1")
+        def unpickle(_):
+            import joblib
+
+            return os.getpid(), joblib.load("model").__name__
+
+        Path("lab.py").write_text("K = 1\nclass Model: pass")
+        Path("model").write_bytes(b"clab\nModel\n.")
+        self.assertEqual(results(unpickle), results(unpickle))
         Path("site-packages/plugin_host.py").write_text("from lab import K")
         processes = {results(through_library, [one])[0][0] for one in (True, False, False)}
         self.assertEqual(len(processes), 3)
@@ -208,8 +216,7 @@ class Reuse(WithLibrary):
             return os.getpid()
 
         Path("lab.py").write_text("def cycle(): pass")
-        options = {"mem_per_worker": "600 MB", "mem_per_call": "600 MB"}
-        first, *others = (results(keep, [one], **options) for one in (0, 1, 0))
+        first, *others = (results(keep, [one], mem_per_worker="600 MB") for one in (0, 1, 0))
         self.assertEqual([one == first for one in others], [True, False])
 
     def test_workers_of_a_setup_function_reuse_processes_if_configured(self):
@@ -220,12 +227,14 @@ class Reuse(WithLibrary):
         with mock.patch.dict(os.environ, ACME_MAP__REUSE_PROCESSES="true"):
             acme_js.local_cluster_setup(1)
         options = {"local": None, "n_workers": None, "reuse_processes": None}
-        first, second = (results(warn, output_dir=name, **options) for name in "ab")
-        self.assertEqual(first, second)
-        [log] = Path("b").rglob("*0.log")
+        # Each slot of the worker has a process of its own.
+        names = [*map(str, range(os.cpu_count())), "b"]
+        processes = [results(warn, output_dir=name, **options)[0] for name in names]
+        self.assertLess(len(set(processes)), len(processes))
+        [log] = Path("b").rglob("warn_0.log")
         self.assertEqual(log.read_text().count("UserWarning: careful"), 1)
         acme_js.cluster_cleanup()
-        until(lambda: not os.path.exists(f"/proc/{first[0]}"))
+        until(lambda: not os.path.exists(f"/proc/{processes[0]}"))
 
 
 class Hint(WithLibrary):
@@ -246,7 +255,7 @@ class Hint(WithLibrary):
         results(pid, reuse_processes=False)
         with contextlib.redirect_stderr(io.StringIO()) as output:
             for _ in range(4):
-                ParallelMap(slow, [0], local=True, n_workers=1).compute(verbose=False)
+                ParallelMap(slow, [0], local=True, n_workers=os.cpu_count()).compute(verbose=False)
         self.assertRegex(output.getvalue(), r"\Aacme: imports took .* reuse_processes=True .*\n\Z")
 
 
@@ -277,7 +286,8 @@ class Memory(WithLibrary):
             processes.update(process for process, _ in pmap.results)
             self.assertEqual(pmap.results[0][1], 2 * number)
             samples += [usage()] if number % 20 == 19 else []
-        [process] = processes
+        process = pmap.results[0][0]
+        self.assertLessEqual(len(processes), os.cpu_count())
         early, late = samples[10:25], samples[35:]
         for name, size, growth in ("Python", lambda x: x[process], 1.15), ("all", total, 1.2):
             before, after = (min(size(sizes) for sizes, _ in part) for part in (early, late))

@@ -1,5 +1,6 @@
 """Two kernels take the same random steps, one with reuse_processes and one without."""
 
+import contextlib
 import importlib
 import json
 import os
@@ -56,6 +57,8 @@ class Kernel:
         self.reuses, self.random = reuses, random.Random(SEED)
         self.scope = vars(sys.modules["__main__"])
         exec("import os, subprocess, time; RATE = 1", self.scope)
+        # A shell's background job ignores interrupts.
+        signal.signal(signal.SIGINT, signal.default_int_handler)
         os.environ["STUDY"] = "a"
         os.mkdir("data")
         os.mkdir("site-packages")
@@ -93,7 +96,8 @@ class Kernel:
 
     def kill_python(self):
         for pid in with_command("acme-python.py\0calls"):
-            os.kill(pid, signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
 
     def compute(self, name, inputs, **options):
         from acme_js import ParallelMap
