@@ -47,7 +47,7 @@ class Observer:
         self.caches = Caches()
         self._journal_inode = os.fstat(journal).st_ino
         self._seen: set[Event] = set()
-        self._task = ""
+        self._seed = ""
         self._refresh = _attribute_refresher()
         fcntl.fcntl(journal, fcntl.F_SETFL, os.O_APPEND)
 
@@ -109,8 +109,9 @@ class Observer:
 
     def note(self, kind: str, path: str, detail: Any) -> None:
         event = (kind, path, detail)
-        if self.is_child and os.environ.get("ACME_TASK_ID", "") != self._task:
-            self._task = os.environ.get("ACME_TASK_ID", "")
+        # The seed tells calls apart, also those of two maps with the same number.
+        if self.is_child and os.environ.get("ACME_SEED", "") != self._seed:
+            self._seed = os.environ.get("ACME_SEED", "")
             self._seen.clear()
         if event in self._seen:
             return

@@ -1,13 +1,15 @@
 """Prepares a process that has served one map for the next, if that is safe.
 
 The next map keeps the installed packages, and gets everything else anew: ``__main__``, the user's
-modules, the seeds of the global generators, the working directory, ``sys.path`` and the
-environment variables. Whatever cannot be reset is a reason to replace the process. The worker
+modules, the seeds of the global generators, the working directory, ``sys.path``, and what
+``user_changes.py`` undoes. Whatever cannot be reset is a reason to replace the process. The worker
 checks the data files, the memory and the GPUs; see ``kept-process.ts``.
 """
 
 from __future__ import annotations
 
+import _io
+import contextlib
 import dis
 import gc
 import hashlib
@@ -17,19 +19,17 @@ import os
 import random
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from . import modules, pools, versions
-from .places import OWN_FOLDER, PACKAGE_FOLDER
 from .spare import stamp
+from .user_changes import SettingsWatch, UserChanges, is_called_by_package, is_in_package
 
 #: Garbage among the objects of earlier maps is collected once memory has grown by this factor.
 FULL_COLLECTION_GROWTH = 1.1
 #: The size of the state of Numba's Mersenne Twister.
 NUMBA_SEED_BYTES = 624 * 4
-
-_STANDARD_LIBRARY = (os.path.dirname(os.__file__), "<frozen ")
 
 
 class Reuse:
@@ -42,8 +42,7 @@ class Reuse:
         self._folder_inode = os.stat(".").st_ino
         self._path = list(sys.path)
         self._main = sys.modules["__main__"]
-        #: The variables that every map starts with, which include those that libraries have set.
-        self._environment = dict(os.environ)
+        self._changes = UserChanges()
         #: The modules that stay, and the versions of their files and of the folders of packages.
         self._installed: set[str] = set()
         folders = [*sys.path, *(one for one, _ in modules.folders_of(facts)[1])]
@@ -59,8 +58,9 @@ class Reuse:
         # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
         self._add_installed(dict(sys.modules))
         finder.listeners.append(self._note_code)
-        for name in ("putenv", "unsetenv"):
-            setattr(os, name, self._noting_variable(getattr(os, name)))
+
+    def note_load(self) -> None:
+        self._settings = SettingsWatch()
 
     def note_imports(self) -> None:
         """Records the versions of the packages that the last request has imported."""
@@ -89,14 +89,17 @@ class Reuse:
         os.chdir(self._folder)
         self._module_count = 0
         self.note_imports()
+        # The next function may be an edit of the last one, which no longer makes this setting.
+        if library := self._settings.close():
+            return f"a call has changed a setting of {library}"
         reason = self._changed_setup(facts) or self._changed_module(facts, imported)
         if reason is not None:
             return reason
         self._imported_before.update(imported)
-        self._unload()
-        self._collect_garbage(facts["keptBytes"])
-        if multiprocessing.active_children():
-            return "it has a process pool, which holds your modules"
+        with self._collecting_garbage(facts["keptBytes"]):
+            self._unload()
+        if self._has_outdated_pool(facts, imported):
+            return "it has a process pool, which holds the last map's code"
         _seed_generators()
         return None
 
@@ -153,21 +156,35 @@ class Reuse:
         sys.modules["__main__"] = self._main
         pools.current_call = None
         # Some packages add a folder of their own, from which they import later.
-        added = [one for one in sys.path if one not in self._path and _is_in_package(str(one))]
+        added = [one for one in sys.path if one not in self._path and is_in_package(str(one))]
         sys.path[:] = self._path + added
         importlib.invalidate_caches()
-        for name in os.environ.keys() - self._environment.keys():
-            del os.environ[name]
-        os.environ.update({k: v for k, v in self._environment.items() if os.environ.get(k) != v})
+        self._changes.undo()
 
-    def _collect_garbage(self, kept_bytes: int) -> None:
-        """Frees the last map's variables, and thereby closes their files.
+    def _has_outdated_pool(self, facts: dict[str, Any], imported: dict[str, str | None]) -> bool:
+        """joblib's processes get functions by value, so only modules can be outdated in them."""
+        stored = {path: one for path, one in self._finder.texts.items() if os.path.isabs(path)}
+        has_modules = bool(imported) or not stored.items() <= facts.get("texts", {}).items()
+        children = multiprocessing.active_children()
+        return any(has_modules or "loky" not in type(one).__module__ for one in children)
+
+    @contextlib.contextmanager
+    def _collecting_garbage(self, kept_bytes: int) -> Iterator[None]:
+        """Frees the variables that are dropped meanwhile, and thereby closes their files.
 
         What remains is frozen, since searching the packages' objects takes longer than a small map.
         """
         if kept_bytes > self._collected_bytes * FULL_COLLECTION_GROWTH:
             self._collected_bytes = kept_bytes
             gc.unfreeze()
+        # The collector would close a raw file before the buffers on top of it, and lose their data.
+        # Files that are held until it has finished are closed from the top.
+        files = [one for one in gc.get_objects() if issubclass(type(one), _io._IOBase)]
+        for file in files:
+            with contextlib.suppress(Exception):
+                if file.writable():
+                    file.flush()
+        yield
         gc.collect()
         gc.freeze()
 
@@ -175,22 +192,11 @@ class Reuse:
         """Notices a library that imports a module of the user's, and may keep the old one."""
         if is_users:
             self._users_names.add(name.partition(".")[0])
-            if _is_called_by_package():
+            if is_called_by_package():
                 self._held = name
         elif any(one.partition(".")[0] in self._users_names for one in code.co_names):
             names = self._users_names.intersection(_absolute_imports(code))
             self._held = min(names, default=self._held)
-
-    def _noting_variable(self, change: Callable[..., None]) -> Callable[..., None]:
-        """Wraps ``putenv`` or ``unsetenv``. Libraries set variables only when first imported."""
-
-        def changing(name: Any, *value: Any) -> None:
-            change(name, *value)
-            if _is_called_by_package():
-                self._environment.pop(os.fsdecode(name), None)
-                self._environment.update({os.fsdecode(name): os.fsdecode(one) for one in value})
-
-        return changing
 
 
 def _setup_of(facts: dict[str, Any]) -> dict[str, Any]:
@@ -206,24 +212,6 @@ def _setup_of(facts: dict[str, Any]) -> dict[str, Any]:
             elif name == "process":
                 setup["the initializer"] = _hash(entries.read(name))
     return setup
-
-
-def _is_called_by_package() -> bool:
-    """Whether the nearest caller outside the standard library and these hooks is installed."""
-    frame: types.FrameType | None = sys._getframe()
-    while frame is not None:
-        path = frame.f_code.co_filename
-        is_hook = path in (__file__, modules.__file__)
-        # Unpicklers, such as those of joblib, PyTorch and cloudpickle, do not keep the module.
-        if frame.f_code.co_name == "find_class":
-            return False
-        if not is_hook and "/cloudpickle/" not in path:
-            if path.startswith(OWN_FOLDER):
-                return False
-            if _is_in_package(path) or not path.startswith(_STANDARD_LIBRARY):
-                return _is_in_package(path)
-        frame = frame.f_back
-    return False
 
 
 def _absolute_imports(code: types.CodeType) -> Iterator[str]:
@@ -261,10 +249,6 @@ def _file_of(module: Any) -> str | None:
 
 def _is_compiled(module: Any) -> bool:
     return (_file_of(module) or "").endswith((".so", ".pyc"))
-
-
-def _is_in_package(path: str) -> bool:
-    return PACKAGE_FOLDER.search(f"{path}/") is not None
 
 
 def _inode_of(path: str) -> int | None:

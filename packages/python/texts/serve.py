@@ -221,6 +221,8 @@ class Calls:
                 'imported: put what it does as a script below if __name__ == "__main__":'
             )
             raise RuntimeError(message).with_traceback(error.__traceback__) from None
+        if self.reuse is not None:
+            self.reuse.note_load()
         self._form, self._marker = facts["form"], facts["marker"].encode()
         self._folder = os.getcwd()
         is_separate = not os.path.sameopenfile(self._output, self._answers)

@@ -2,6 +2,7 @@
 
 import contextlib
 import decimal
+import gzip
 import importlib
 import io
 import multiprocessing
@@ -151,6 +152,50 @@ class Reuse(WithLibrary):
         os.kill(expect((2, 3, 28)), signal.SIGKILL)
         expect((2, 3, 28))
         expect((2, 3, 28), calls_per_process=1)
+
+    def test_an_edit_that_removes_a_setting_from_the_function_takes_effect(self):
+        def divide(_, strictness):
+            strictness()
+            try:
+                return str(np.float64(1) / 0)
+            except (FloatingPointError, RuntimeWarning):
+                return "raised"
+
+        for strict in lambda: np.seterr(all="raise"), lambda: warnings.simplefilter("error"):
+            with contextlib.redirect_stderr(io.StringIO()):
+                values = [results(divide, strictness=one) for one in (strict, bool)]
+            self.assertEqual(values, [["raised"], ["inf"]])
+
+    def test_files_that_a_module_keeps_open_get_each_line_once(self):
+        def write(x):
+            import lab
+
+            lab.plain.write(x)
+            lab.packed.write(x)
+            lab.log.error(x)
+            return os.getpid()
+
+        text = """
+            import gzip, logging
+            plain, packed = open("plain", "a"), gzip.open("packed", "at")
+            log = logging.getLogger("lab")
+            log.addHandler(logging.FileHandler("log"))
+            def cycle(): pass
+        """
+        Path("lab.py").write_text(textwrap.dedent(text))
+        self.assertEqual(len({results(write, x)[0] for x in "abc"}), 1)
+        results(pid, stop_client=True)
+        packed = gzip.decompress(Path("packed").read_bytes())
+        self.assertEqual([read("plain"), packed, read("log")], ["abc", b"abc", "a\nb\nc\n"])
+
+    def test_joblibs_pool_stays_if_it_has_no_module_of_the_users(self):
+        def nested(k):
+            import joblib
+
+            return os.getpid(), joblib.Parallel(2)([joblib.delayed(lambda: k)()])
+
+        [(first, _)] = results(nested, [1])
+        self.assertEqual(results(nested, [2]), [(first, [2])])
 
     def test_a_module_that_cannot_be_imported_twice_gets_a_new_process(self):
         def late(x):

@@ -111,17 +111,21 @@ export class ProcessGroup {
    * After the program has exited, gives its remaining children, such as `tee`, the grace period to exit
    * too.
    *
+   * @param exit - resolves when the program exits, if it has not yet, so that this is noticed at once
    * @returns the names of the processes that had to be stopped
    */
-  async finish(): Promise<string[]> {
-    const left = await this.#survivors(() => this.#stopped !== undefined);
+  async finish(exit?: Promise<void>): Promise<string[]> {
+    const left = await this.#survivors(() => this.#stopped !== undefined, exit);
     const isOurs = this.#stopped === undefined && left.length > 0;
     await (isOurs ? this.stop() : this.#stopped);
     return isOurs ? left : [];
   }
 
   /** Waits up to the grace period for the group to exit. Returns the names of the remaining processes. */
-  async #survivors(givesUp = () => false): Promise<string[]> {
+  async #survivors(givesUp = () => false, exit?: Promise<void>): Promise<string[]> {
+    let pendingExit = exit?.then(() => {
+      pendingExit = undefined;
+    });
     const { pollMs } = programLimits;
     const untilMs = performance.now() + this.#gracePeriodMs;
     for (let waitMs = 1; isGroupThere(this.#pid) && !givesUp(); waitMs *= 2) {
@@ -131,7 +135,8 @@ export class ProcessGroup {
         const names = namesInGroup(this.#pid);
         if (names.length === 0 || leftMs <= 0) return names;
       }
-      await delay(Math.min(waitMs, pollMs, leftMs));
+      const pause = delay(Math.min(waitMs, pollMs, leftMs));
+      await Promise.race([pause, pendingExit ?? pause]);
     }
     return [];
   }

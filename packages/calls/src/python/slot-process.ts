@@ -342,7 +342,7 @@ class SlotProcess implements ObservedProcess {
         this.#isSpent = true;
         context.needsNewProcess = true;
         context.warn?.(
-          "it ran out of memory in a Python process that had made earlier calls, and was started " +
+          "it probably ran out of memory in a Python process that had made earlier calls, and was started " +
             "again in a new one",
         );
       } else if (this.#python.isDueToReuse) {
@@ -444,7 +444,7 @@ class SlotProcess implements ObservedProcess {
         this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
         this.#python.kill();
       }, this.#graceMs);
-      await this.#group?.finish();
+      await this.#group?.finish(this.#python.ended);
       clearTimeout(late);
     });
   }

@@ -125,6 +125,11 @@ export class CallProcess {
   #wake = (): void => {};
   /** Why the process ended, or undefined while it runs. */
   #end: string | undefined;
+  #resolveEnded = (): void => {};
+  /** Resolves when the process has ended. */
+  readonly ended = new Promise<void>((resolve) => {
+    this.#resolveEnded = resolve;
+  });
   /** The resource usage reported in the last answer. */
   usage: ProcessUsage | undefined;
   /** Digests of the random states that calls drew from, by generator, as reported in the last answer. */
@@ -172,6 +177,7 @@ export class CallProcess {
       memoryFor: () => this.#memory.shift(),
       onEnd: (why) => {
         this.#end ??= why;
+        this.#resolveEnded();
         this.#wake();
       },
     });
@@ -288,7 +294,7 @@ export class CallProcess {
   async exit(): Promise<void> {
     this.close();
     this.#child.keepAlive(true);
-    while (this.#end === undefined) await this.#woken();
+    await this.ended;
   }
 
   kill(signal?: NodeJS.Signals): void {
