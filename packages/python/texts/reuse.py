@@ -26,8 +26,6 @@ from . import modules, pools, versions
 from .spare import stamp
 from .user_changes import SettingsWatch, UserChanges, is_called_by_package, is_in_package
 
-#: Garbage among the objects of earlier maps is collected once memory has grown by this factor.
-FULL_COLLECTION_GROWTH = 1.1
 #: The size of the state of Numba's Mersenne Twister.
 NUMBA_SEED_BYTES = 624 * 4
 
@@ -54,7 +52,8 @@ class Reuse:
         self._held: str | None = None
         #: The files of the user's modules that earlier maps have imported.
         self._imported_before: set[str] = set()
-        self._collected_bytes = 0
+        #: How many installed modules there were when their objects were frozen.
+        self._frozen_count = 0
         # Modules that were loaded without the import hooks, such as `sitecustomize`, stay too.
         self._add_installed(dict(sys.modules))
         finder.listeners.append(self._note_code)
@@ -96,7 +95,7 @@ class Reuse:
         if reason is not None:
             return reason
         self._imported_before.update(imported)
-        with self._collecting_garbage(facts["keptBytes"]):
+        with self._collecting_garbage():
             self._unload()
         if self._has_outdated_pool(facts, imported):
             return "it has a process pool, which holds the last map's code"
@@ -169,13 +168,15 @@ class Reuse:
         return any(has_modules or "loky" not in type(one).__module__ for one in children)
 
     @contextlib.contextmanager
-    def _collecting_garbage(self, kept_bytes: int) -> Iterator[None]:
+    def _collecting_garbage(self) -> Iterator[None]:
         """Frees the variables that are dropped meanwhile, and thereby closes their files.
 
-        What remains is frozen, since searching the packages' objects takes longer than a small map.
+        Searching the objects of large packages takes longer than a small map, so they are frozen.
+        That is done only after new imports, since whatever is frozen is never collected.
         """
-        if kept_bytes > self._collected_bytes * FULL_COLLECTION_GROWTH:
-            self._collected_bytes = kept_bytes
+        has_imported = self._frozen_count != len(self._installed)
+        self._frozen_count = len(self._installed)
+        if has_imported:
             gc.unfreeze()
         # The collector would close a raw file before the buffers on top of it, and lose their data.
         # Files that are held until it has finished are closed from the top.
@@ -186,7 +187,8 @@ class Reuse:
                     file.flush()
         yield
         gc.collect()
-        gc.freeze()
+        if has_imported:
+            gc.freeze()
 
     def _note_code(self, name: str, code: types.CodeType, is_users: bool) -> None:
         """Notices a library that imports a module of the user's, and may keep the old one."""

@@ -221,8 +221,7 @@ export class CallProcess {
   async reset(next: ServedFunction): Promise<string | undefined> {
     this.#sent = [];
     this.#placeholders = [];
-    const keptBytes = this.usage?.keptBytes ?? 0;
-    return ((await this.#ask({ ...next, op: "reset", keptBytes })) as string | null) ?? undefined;
+    return ((await this.#ask({ ...next, op: "reset" })) as string | null) ?? undefined;
   }
 
   /**
