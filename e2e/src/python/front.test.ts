@@ -17,6 +17,10 @@ it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
 );
 
+it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_xarray.Quick"),
+);
+
 it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches", "test_warnings"),
 );

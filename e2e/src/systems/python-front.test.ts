@@ -15,7 +15,7 @@ const timeout = 1_800_000;
 const oldest = 10;
 const newest = newestMinorVersion();
 const releases = Array.from({ length: newest - oldest + 1 }, (_, at) => `3.${newest - at}`);
-const packages = ["cloudpickle", "numpy", "pandas"];
+const packages = ["cloudpickle", "numpy", "pandas", "xarray"];
 
 function modules(): string[] {
   return (

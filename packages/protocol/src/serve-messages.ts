@@ -133,9 +133,16 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
       readonly options: Options;
     }
   | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & OfRun)
-  | ({ readonly op: "describe" | "version" | "table" | "count" | "wait" | "cancel" } & OfRun)
+  | ({ readonly op: "describe" | "version" | "count" | "wait" | "cancel" } & OfRun)
+  | ({ readonly op: "table"; readonly withLayout?: boolean | undefined } & OfRun)
   | ({ readonly op: "report"; readonly file?: string | undefined } & OfRun)
-  | ({ readonly op: "values"; readonly from: number; readonly to: number } & OfRun)
+  | ({
+      readonly op: "values";
+      readonly from: number;
+      readonly to: number;
+      /** Positions to leave out, such as those of failed calls. */
+      readonly skip?: readonly number[] | undefined;
+    } & OfRun)
   | {
       readonly op: "setup";
       readonly site: "local" | "slurm" | "esi" | "bic";

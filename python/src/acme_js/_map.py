@@ -152,6 +152,24 @@ class ParallelMap:
         """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
         return self.run.table()
 
+    def to_xarray(self, *names: str) -> Any:
+        """An ``xarray.Dataset`` with the grid's inputs as dimensions and a variable per result.
+
+        Inputs that are no full grid are coordinates along ``call``. Failed and missing calls are
+        NaN. ``names`` selects results; by default it has all.
+
+        >>> pmap = ParallelMap(fit, grid(rate=[0.1, 0.5], seed=range(10)))  # doctest: +SKIP
+        >>> pmap.compute()  # doctest: +SKIP
+        >>> pmap.to_xarray().sel(rate=0.1).mean("seed")  # doctest: +SKIP
+        """
+        if self._values is not None:
+            raise AcmeError(
+                "to_xarray() reads stored results, and this map has kept its results in memory: "
+                "compute it with write_worker_results=True and without debug=True",
+                "NO_RUN",
+            )
+        return self.run.to_xarray(*names)
+
     def report(self, file: str | os.PathLike[str] | None = None) -> Report:
         """Writes a page with plots, table and failures, which a notebook shows inline."""
         return self.run.report(file)

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.util
 import json
 import operator
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from acme_js import _pool
@@ -72,6 +73,25 @@ class Run:
             warn(warning)
         rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
         return frame_of(rows, facts["columns"], facts["inputColumns"])
+
+    def to_xarray(self, *names: str) -> Any:
+        """An ``xarray.Dataset`` with the grid's inputs as dimensions and a variable per result.
+
+        Inputs that are no full grid are coordinates along ``call``. Failed and missing calls are
+        NaN. ``names`` selects results; by default it has all.
+
+        >>> open_run("fits").to_xarray().sel(rate=0.1).mean("seed")  # doctest: +SKIP
+        """
+        if importlib.util.find_spec("xarray") is None:
+            raise ModuleNotFoundError("to_xarray() needs xarray: install it", name="xarray")
+        from acme_js._xarray import Rows, dataset_of
+
+        # The inputs and the results are separate requests, between which an update may move calls.
+        run = Run(self.folder, self.name)
+        run._which = {"version": self._read({"op": "version"}), **self._which}
+        rows = Rows()
+        facts = run._read({"op": "table", "withLayout": True}, rows.add)
+        return dataset_of(rows, facts, run.results._read_all, names)
 
     def report(self, file: str | os.PathLike[str] | None = None) -> Report:
         """Writes a page with plots, table and failures; by default ``report.html`` in the folder.
@@ -154,19 +174,24 @@ class Results:
         return self._values(positions[which], positions[which] + 1)[0]
 
     def __iter__(self) -> Iterator[Any]:
-        position, count = 0, len(self)
-        while position < count:
-            values = self._values(position, min(count, position + VALUES_AT_ONCE))
-            position += len(values)
-            yield from values
+        return self._read_all(range(len(self)))
 
     def __repr__(self) -> str:
         results = "result" if len(self) == 1 else "results"
         return f"<{len(self)} {results} in {self._run.folder}; list() reads all>"
 
-    def _values(self, start: int, end: int) -> list[Any]:
+    def _read_all(self, positions: Sequence[int]) -> Iterator[Any]:
+        """Yields the results at ascending positions, and holds only one request's at a time."""
+        count = 0
+        while wanted := positions[count : count + VALUES_AT_ONCE]:
+            start, end = wanted[0], wanted[-1] + 1
+            values = self._values(start, end, skip=list(set(range(start, end)) - set(wanted)))
+            count += len(values)
+            yield from values
+
+    def _values(self, start: int, end: int, skip: Sequence[int] = ()) -> list[Any]:
         from acme_js._values import Values
 
         events: list[Event] = []
-        self._run._read({"op": "values", "from": start, "to": end}, events.append)
+        self._run._read({"op": "values", "from": start, "to": end, "skip": skip}, events.append)
         return list(map(Values().of, events))

@@ -11,6 +11,7 @@ import {
   writeReport,
 } from "@acme/client";
 import type { ServeEvent, ServeRequest } from "@acme/protocol";
+import { machineMemoryBytes } from "@acme/runtime";
 import { shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "../limits.js";
 import type { Answers } from "./answers.js";
@@ -34,13 +35,15 @@ export class RunReader {
     return this.#values.version(request);
   }
 
-  async table(request: OfRun): Promise<object> {
+  async table(request: OfRun & { readonly op: "table" }): Promise<object> {
     const { folder, name } = await this.#unlessUpdated(request);
     const results = await readResults(folder, { name });
     for await (const text of results.pythonLines())
       await this.#answers.tell({ event: "rows", text });
     const { columns, inputColumns, warnings } = results;
-    return { columns, inputColumns, warnings };
+    const facts = { columns, inputColumns, warnings };
+    if (!request.withLayout) return facts;
+    return { ...facts, layout: await results.pythonLayout(), memoryBytes: machineMemoryBytes() };
   }
 
   async report(request: OfRun & { readonly op: "report" }): Promise<string> {
@@ -60,19 +63,11 @@ export class RunReader {
 
   /** Sends at least one result of a range. Stops early at an unreadable result or at the size limit. */
   async values(request: OfRun & { readonly op: "values" }): Promise<void> {
-    const { from, to } = request;
     let bytes = 0;
-    for (
-      let position = from;
-      position < to && bytes < commandLimits.servedValuesBytes;
-      position++
-    ) {
-      const reading = this.#values.read(request, position);
-      const value = await (position === from ? reading : reading.catch(() => undefined));
-      if (value === undefined) return;
-      const { pickle, ...facts } = value;
-      await this.#answers.tellValue(pickle, { position, ...facts });
+    for await (const { pickle, ...facts } of this.#values.read(request, positionsOf(request))) {
+      await this.#answers.tellValue(pickle, facts);
       bytes += pickle.byteLength;
+      if (bytes >= commandLimits.servedValuesBytes) return;
     }
   }
 
@@ -97,6 +92,11 @@ export class RunReader {
       return summaryOf(ended);
     }
   }
+}
+
+function* positionsOf({ from, to, skip }: OfRun & { readonly op: "values" }): Generator<number> {
+  const skipped = new Set(skip);
+  for (let position = from; position < to; position++) if (!skipped.has(position)) yield position;
 }
 
 /** Returns the description without the lists that grow with the number of calls. */

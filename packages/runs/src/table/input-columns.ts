@@ -23,6 +23,8 @@ export interface InputFields {
   (at: number): readonly TableField[];
   /** True if the values are labels for the arguments of a Python map. */
   readonly areLabels?: boolean;
+  /** Whether a field was given once for all calls. */
+  readonly isShared?: (path: readonly string[]) => boolean;
 }
 
 /** @returns undefined if the run has no record of its arguments */
@@ -64,7 +66,12 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
     shownArguments(layout, argumentsAt(inputs, at)).flatMap(
       (value, k) => shared[k] ?? ownFields(value, k),
     );
-  return Object.assign(fieldsAt, { areLabels: layout.isLabelled === true });
+  const isShared = ([name, field]: readonly string[]) => {
+    const source = layout.arguments[names.indexOf(name as string)];
+    if (source?.from !== "fields") return source?.from === "shared";
+    return source.own.every(([own]) => own !== field);
+  };
+  return Object.assign(fieldsAt, { areLabels: layout.isLabelled === true, isShared });
 }
 
 /**

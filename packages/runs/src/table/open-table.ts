@@ -9,6 +9,8 @@ export interface OpenTable {
   readonly state: RunState;
   readonly table: TableRows;
   readonly warnings: readonly string[];
+  /** Those of `warnings` that are not about the columns of results. */
+  readonly runWarnings: readonly string[];
 }
 
 /** @param calls - the calls to include, by default all; pass them if the caller already has them in memory */
@@ -16,14 +18,14 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
   const { storedRun } = state;
   const inputs = await readInputFields(storedRun, state.count);
   const table = await TableRows.survey(state, inputs ?? (() => []), calls);
+  const runWarnings = [...warningsOf(storedRun.run), ...(inputs ? [] : [withoutInputs])];
   const warnings = [
-    ...warningsOf(storedRun.run),
-    ...(inputs ? [] : [withoutInputs]),
+    ...runWarnings,
     ...(table.hasTooMany ? [tooManyFields] : []),
     ...(table.unshown.length > 0 ? [unshownText(table.unshown)] : []),
     ...(table.partlyShown.length > 0 ? [unshownText(table.partlyShown, " for some calls")] : []),
   ];
-  return { state, table, warnings };
+  return { state, table, warnings, runWarnings };
 }
 
 function unshownText(names: readonly string[], where = ""): string {

@@ -11,6 +11,7 @@ import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/fin
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
+import { type PythonLayout, pythonLayoutOf } from "./python-layout.js";
 import { readObject } from "./read-serialized.js";
 import {
   headerLine,
@@ -47,6 +48,8 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   text(format?: TableFormat, selection?: RowSelection): AsyncIterable<string>;
   /** @internal Streams JSON lines for Python, which tell NaN, None and a missing field apart. */
   pythonLines(): AsyncIterable<string>;
+  /** @internal Describes the origin of the columns and the stacked output, for Python's `to_xarray()`. */
+  pythonLayout(): Promise<PythonLayout>;
   /**
    * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
    * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
@@ -105,9 +108,8 @@ export async function readResults<Fields extends object>(
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
   const storedRun = await findRun(folderOf(target), which);
-  const { state, table, warnings } = await openTable(
-    await RunState.load(storedRun, { streams: true }),
-  );
+  const opened = await openTable(await RunState.load(storedRun, { streams: true }));
+  const { state, table, warnings } = opened;
   const { columns } = table;
   const readLog = logReader(storedRun);
   async function* eachRow(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
@@ -136,6 +138,7 @@ export async function readResults<Fields extends object>(
         yield batch.map((cells) => pythonRowLine(columns, cells)).join("");
       }
     },
+    pythonLayout: () => pythonLayoutOf(opened),
     value: async <T>(call: number) => (await readValue(state, table, call)) as T,
     async log(call) {
       positionOf(state, call);

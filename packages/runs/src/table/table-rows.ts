@@ -81,6 +81,14 @@ const isObject = ({ written }: StoredResult): boolean => written.shapes === unde
 
 type Places = ReadonlyMap<string, number>;
 
+/** The field of the arguments or of the result that a column shows. */
+export interface ColumnSource {
+  readonly name: string;
+  readonly path: readonly string[];
+  /** See `TableField.isExtra`. */
+  readonly isExtra: boolean;
+}
+
 export class TableRows {
   columns: readonly string[] = [];
   /** There were more fields than a table may have. */
@@ -91,6 +99,10 @@ export class TableRows {
   partlyShown: readonly string[] = [];
   /** The input columns that are not arguments of the function. */
   extraInputs: readonly string[] = [];
+  inputSources: readonly ColumnSource[] = [];
+  resultSources: readonly ColumnSource[] = [];
+  /** The most elements that `result_0` has in any call. */
+  largestFirstOutput = 0;
   readonly #state: RunState;
   readonly #inputsAt: InputFields;
   /** The position of each field's column, by its key. */
@@ -151,12 +163,19 @@ export class TableRows {
     );
     table.columns = [callColumn, ...namesWithExtras(given, resultNames, isExtra), ...statusColumns];
     table.extraInputs = table.inputColumns.filter((_, k) => isExtra[k]);
+    const sources = [...given, ...made.map(({ path }) => path)].map((path, k) => {
+      return { name: table.columns[1 + k] as string, path, isExtra: isExtra[k] === true };
+    });
+    table.inputSources = sources.slice(0, given.length);
+    table.resultSources = sources.slice(given.length);
     table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
     return table;
   }
 
   #noteResult(at: number, result: StoredResult, survey: Survey, content?: Buffer): void {
     const shapes = arrayShapes(result.written);
+    const size = sizeOf(shapes.get("result_0") ?? [0]);
+    this.largestFirstOutput = Math.max(this.largestFirstOutput, size);
     for (const [name, output, element] of outputColumns(result.written)) {
       const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
       survey.note([name], isSingle ? "scalar" : "array", "regular");
@@ -207,6 +226,11 @@ export class TableRows {
 
   get resultColumns(): readonly string[] {
     return this.columns.slice(1 + this.#inputs.size, -statusColumns.length);
+  }
+
+  /** Whether a field of the arguments was given once for all calls. */
+  isShared(path: readonly string[]): boolean {
+    return this.#inputsAt.isShared?.(path) === true;
   }
 
   /** Whether an output has one element in every call. */

@@ -47,19 +47,37 @@ export class PythonReader {
     return (await this.#open(which)).values.count;
   }
 
-  /** @throws NoRunError, NoResultError, OtherUsersRunError; ArgumentError if there is no such position */
-  async read(which: WhichResults, position: number) {
-    const { values, author } = await this.#open(which);
+  /**
+   * Yields results, and ends before the first that cannot be read. The run is opened once for all of them,
+   * since the records of a run that is still going change with every call.
+   *
+   * @throws for the first position only: NoRunError, NoResultError, OtherUsersRunError; ArgumentError if
+   *   there is no such position
+   */
+  async *read(which: WhichResults, positions: Iterable<number>) {
+    let opened = await this.#open(which);
+    let isFirst = true;
+    for (const position of positions) {
+      const value = await this.#readOne(which, opened, position).catch(async () => {
+        if (!isFirst) return undefined;
+        // Drop the cache, since a worker may store the result before the journal changes.
+        this.#last = undefined;
+        opened = await this.#open(which);
+        return this.#readOne(which, opened, position);
+      });
+      if (value === undefined) return;
+      isFirst = false;
+      yield { position, ...value };
+    }
+  }
+
+  async #readOne(which: WhichResults, { values, author }: OpenedRun, position: number) {
     if (!Number.isInteger(position) || position < 0 || position >= values.count) {
       throw new ArgumentError(
         `the run has ${counted(values.count, "call")}, and none at position ${position}`,
       );
     }
-    const { executes, recipe, pickle } = await values.at(position).catch(async (error: unknown) => {
-      // Drop the cache, since a worker may store the result before the journal changes.
-      this.#last = undefined;
-      throw error;
-    });
+    const { executes, recipe, pickle } = await values.at(position);
     const owner = which.trust ? undefined : (author ?? otherOwnerOf([executes ?? []].flat()));
     if (owner !== undefined && executes !== undefined) {
       const why =
