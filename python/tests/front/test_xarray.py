@@ -374,23 +374,15 @@ class Size(InFolder):
         self.assertEqual([one.args[1]["op"] for one in ask.call_args_list].count("values"), 1)
 
     def test_a_size_beyond_the_memory_is_refused(self):
-        # One result of 80 MB among 20,000 calls makes 1.6 TB. The second call ends the map.
         def first(x):
-            if x > 0:
-                raise ValueError("no result")
-            return {"loss": 0.5, "image": np.zeros(10**7)}
+            image = np.zeros(10**6) if x == 0 else None
+            return {"loss": x, "a": image, "b": image}
 
-        pmap = ParallelMap(first, range(20_000), output_dir="large", local=True, n_workers=1)
-        with self.assertRaises(acme_js.MapError):
-            pmap.compute(on_error="fail-fast", progress=False)
-        self.assert_refused(pmap, "LIMIT_EXCEEDED", "with image, the dataset needs 1,600.00 GB")
-        self.assert_values(pmap.to_xarray("loss").sel(x=[0, 19_999]), loss=[0.5, NAN])
-
-    def test_variables_together_stay_within_the_limit_of_a_cgroup(self):
-        memory = Memory(2**31)
-        memory.allocate("a", (2**30,), np.dtype("u1"))
-        with self.assertRaisesRegex(AcmeError, "with b, the dataset needs 2.1"):
-            memory.allocate("b", (2**30,), np.dtype("u1"))
+        pmap = computed(first, range(200), pack=True)
+        # A cgroup's limit, which each of the two variables alone would keep.
+        with mock.patch("acme_js._xarray.Memory", lambda _: Memory(3 * 10**9)):
+            self.assert_refused(pmap, "LIMIT_EXCEEDED", "with b, the dataset needs 3.20 GB")
+            self.assert_values(pmap.to_xarray("loss"), loss=list(range(200)))
 
 
 class OtherOrigins(InFolder):
@@ -448,8 +440,8 @@ class OtherOrigins(InFolder):
             pathlib.Path("three", path).parent.mkdir(parents=True, exist_ok=True)
             pathlib.Path("three", path).write_bytes(zlib.decompress(base64.b64decode(content), -15))
         run = open_run("three", "score")
-        wanted = [run.results[0], run.results[1], [NAN, NAN], run.results[3]]
-        assert_array_equal(run.to_xarray().result_0, wanted)
+        wanted = [[NAN, NAN] if at == 2 else run.results[at][0] for at in range(4)]
+        assert_array_equal(run.to_xarray("result_0").result_0, wanted)
 
     def test_the_maps_of_earlier_python_packages(self):
         for release in ("0.3.0", "0.4.0"):
