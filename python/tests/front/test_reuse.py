@@ -153,6 +153,8 @@ class Reuse(WithLibrary):
         expect((2, 3, 28))
         expect((2, 3, 28), calls_per_process=1)
 
+
+class SpecialCases(WithLibrary):
     def test_an_edit_that_removes_a_setting_from_the_function_takes_effect(self):
         def divide(_, strictness):
             strictness()
@@ -306,6 +308,8 @@ class Hint(WithLibrary):
 
 class Memory(WithLibrary):
     def test_memory_and_descriptors_are_level_over_a_thousand_maps(self):
+        """It begins after as many, which fill the workers' cache of loaded functions."""
+
         class Model:
             def __init__(self):
                 self.weights, self.itself = np.ones(20_000), self
@@ -325,7 +329,7 @@ class Memory(WithLibrary):
 
         Path("lab.py").write_text("K = 2; TABLE = list(range(10_000))\ndef cycle(): pass")
         processes, samples = set(), []
-        for number in range(1000):
+        for number in range(2000):
             pmap = ParallelMap(fit, [number, 1], Model(), output_dir=f"out/{number}", local=True)
             pmap.compute(n_workers=1, reuse_processes=True, verbose=False)
             processes.update(process for process, _ in pmap.results)
@@ -333,7 +337,7 @@ class Memory(WithLibrary):
             samples += [usage()] if number % 20 == 19 else []
         process = pmap.results[0][0]
         self.assertLessEqual(len(processes), os.cpu_count())
-        early, late = samples[10:25], samples[35:]
+        early, late = samples[50:65], samples[85:]
         for name, size, growth in ("Python", lambda x: x[process], 1.15), ("all", total, 1.2):
             before, after = (min(size(sizes) for sizes, _ in part) for part in (early, late))
             print(f"{name}: {before} kB, then {after} kB", file=sys.stderr)
