@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { repository } from "#e2e/harness/circumstances.js";
 import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
 import { type Bar, ratioChart } from "./chart.js";
+import { joblibSuite } from "./joblib-section.js";
 import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
 import { sectionOf } from "./own-suite.js";
@@ -66,7 +67,7 @@ export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
 ];
 
-const ownSuites = [everydaySuite, storageSuite, notebookSuite, sbatchSuite];
+const ownSuites = [everydaySuite, storageSuite, notebookSuite, joblibSuite, sbatchSuite];
 
 const recordedSuites = [
   { record: "bench", workloads: headlineWorkloads } as const,

@@ -4,6 +4,7 @@ import type { Workload } from "../workload.js";
 import { allocations, arrayScript } from "./allocation.js";
 import { data } from "./data.js";
 import { graphs } from "./graphs.js";
+import { gridSearch } from "./grid-search.js";
 import { latency } from "./latency.js";
 import { launchers } from "./launchers.js";
 import { maps } from "./map.js";
@@ -32,6 +33,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   everyday: [...smallMaps, ...smallResults],
   storage: [largeResults],
   notebook,
+  joblib: [gridSearch],
   results,
   "python-functions": pythonResults,
   rerun,

@@ -107,6 +107,7 @@ const shared = {
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
   "esi-acme": ["esi-acme", "dask", "joblib"],
   "esi-acme-fits": ["esi-acme", "dask", "joblib", "pandas", "scikit-learn"],
+  "scikit-learn": ["scikit-learn", "joblib", "cloudpickle"],
   ray: ["ray"],
   hyperqueue: ["hyperqueue"],
   snakemake: ["snakemake"],

@@ -29,8 +29,16 @@ it("reuses processes when asked", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_reuse.Reuse", "test_reuse.Hint"),
 );
 
+itInSoak("reuse copes with pools, extensions and open files", { timeout: 600_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_reuse.SpecialCases"),
+);
+
 itInSoak("reuse changes no result of 200 random steps", { timeout: 1_800_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory"),
+);
+
+it("is a backend of joblib", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_joblib"),
 );
 
 it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>

@@ -160,6 +160,7 @@ export {
   Each,
   type EstimateOptions,
   each,
+  endKeptJobs,
   type FailureRecord,
   FolderNotSharedError,
   firstCommand,

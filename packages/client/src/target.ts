@@ -10,6 +10,7 @@ import { isAcmeError, wrongArgument } from "@acme/protocol";
 import type { ClientLogEntry } from "./core/index.js";
 import { clusterOfTask, type TaskCluster } from "./in-task.js";
 import { clientLimits } from "./limits.js";
+import type { ProvideOptions } from "./provide-options.js";
 
 /** The interface through which a client uses a running cluster. */
 export interface ClusterHandle {
@@ -59,6 +60,8 @@ export interface BatchJobs {
   readonly failedStart: Promise<string>;
   /** Starts scaling to one job per remaining task; by default between 1 and the initial number of jobs. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
+  /** Keeps idle jobs for so long, since further maps will follow, and allows as many as this map would submit. */
+  keepIdle(request: ProvideOptions, idleMs: number): void;
   /**
    * Records that a call on this worker was killed for memory. The batch system may report that only when
    * the job ends.

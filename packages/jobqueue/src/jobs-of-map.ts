@@ -1,6 +1,6 @@
 // The interface between a map and the job-queue cluster that it started. It releases idle jobs, and reports
 // whether a lost worker's job was killed for exceeding its memory or time limit.
-import type { BatchJobs, JobEnd } from "@acme/client";
+import type { BatchJobs, JobEnd, ProvideOptions } from "@acme/client";
 import { type Deferred, deferred } from "@acme/runtime";
 import type { AdaptOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
@@ -11,6 +11,7 @@ import type { ClusterEvent } from "./shell/event-queue.js";
 import { readTail } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
 import type { Reconciler } from "./shell/reconciler.js";
+import { workersFor } from "./sites/worker-count.js";
 
 /** Matches memory kills in the job output of SLURM, LSF and PBS. SLURM reports `OverMemoryKill` only as FAILED. */
 const endedForMemory = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
@@ -99,6 +100,16 @@ export class JobsOfMap implements BatchJobs {
     } catch (error) {
       if (!(error instanceof ClusterClosedError)) throw error;
     }
+  }
+
+  keepIdle(request: ProvideOptions, idleMs: number): void {
+    const maximum = Math.max(
+      this.#bounds?.maximum ?? this.#cluster.nWorkers,
+      workersFor(request) ?? 1,
+    );
+    const intervalMs = 1_000;
+    const waitCount = Math.ceil(idleMs / intervalMs);
+    this.#bounds = { maximum, intervalMs, waitCount, patienceMs: idleMs };
   }
 
   /** @throws JobOptionError */

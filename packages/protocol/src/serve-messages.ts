@@ -148,7 +148,7 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
       readonly site: "local" | "slurm" | "esi" | "bic";
       readonly options: Options;
     }
-  | { readonly op: "interrupt" }
+  | { readonly op: "interrupt" | "endJobs" }
 );
 
 /** A line that `acme serve` writes while it works on a request. */

@@ -265,7 +265,8 @@ class Calls:
     def failure(self, error: BaseException) -> dict[str, Any]:
         """Describes the exception of a request."""
         positional = getattr(self._function, "positional_count", None)
-        return {**_described(error, self.notebook), "positionalCount": positional}
+        facts = {"positionalCount": positional, "pickle": vars(error).get("__acme_pickle__")}
+        return {**_described(error, self.notebook), **facts}
 
     def print_marker(self) -> None:
         os.write(self._output, self._marker)

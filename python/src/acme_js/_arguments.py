@@ -26,6 +26,8 @@ class Column:
     values: list[Any]
     is_shared: bool = False
     index: list[IndexLevel] = field(default_factory=list)
+    #: False for values that cannot affect a result. They are sent, but never compared or shown.
+    is_counted: bool = True
 
 
 @dataclass(frozen=True)

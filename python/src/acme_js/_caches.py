@@ -255,6 +255,8 @@ _EMPTIED: dict[str, Callable[[Any, Reduced], Reduced]] = {
     "statsmodels.MLEResults": _in_state(lambda _, state: dict(sorted(state.items()))),
     # Uninitialized scratch space.
     "statsmodels.GLM": _dropping("_tmp_like_exog"),
+    # The scores that it has collected, and the random address at which it receives them.
+    "sklearn.ScoringMonitor": _dropping("_log", "_estimator_scorers", "_listener_handle"),
     "qutip.Qobj": _in_state(_qutip_flags),
     "qutip.Dia": _qutip_diagonals,
     "jax.PjitInfo": _jax_options,

@@ -47,7 +47,9 @@ def show_calls_as_python(
         # An exception from the user's objects must not hide the failure of the map.
         with contextlib.suppress(Exception):
             callee = writer.source(function) or name
-            source = writer.call(callee, *calls.arguments(shown["position"]))
+            args, named = calls.arguments(shown["position"])
+            counted = {name: one for name, one in named.items() if calls.columns[name].is_counted}
+            source = writer.call(callee, args, counted)
             head = f"{shown['name']}, "
             error.args = (str(error).replace(head + shown["text"], head + source, 1),)
 

@@ -97,6 +97,7 @@ class Connection:
         if error["code"] == "MAP_FAILED":
             failure = MapError(error["message"], error["failed"])
             failure._shown_calls = error.get("shownCalls", [])
+            failure._first_error = error.get("firstError", {})
             raise failure
         raise AcmeError(error["message"], error["code"])
 

@@ -121,13 +121,16 @@ class Display:
             self._draw_as_text()
 
     def _draw_as_text(self) -> None:
-        self._has_final_line = self._has_ended or self._share() == 1
+        self._has_final_line = self._is_final()
         if self._on_terminal:
             bar = "#" * int(self._share() * BAR_WIDTH)
             self._write(f"|{bar:{BAR_WIDTH}}| {self._counts()}" + "\n" * self._has_final_line)
         elif self._has_final_line or time.monotonic() > self._last_line + LINE_SECONDS:
             self._last_line = time.monotonic()
             self._write(f"acme: {self._counts()}\n")
+
+    def _is_final(self) -> bool:
+        return self._has_ended or self._share() == 1
 
     def _write(self, text: str) -> None:
         sys.stderr.write("\r\033[K" * self._on_terminal + text)
@@ -163,3 +166,35 @@ class Display:
         minutes, seconds = divmod(int(time.monotonic() - self._start), 60)
         failures = f", {failed} failed" if failed else ""
         return f"{self._name}: {done}/{total} done{failures} [{minutes:02}:{seconds:02}]"
+
+
+class SeriesDisplay(Display):
+    """One display for several maps in turn, which adds up their calls and repeats no message."""
+
+    def __init__(self, shows_progress: bool) -> None:
+        super().__init__("", shows_progress)
+        self._earlier = dict.fromkeys(("total", "done", "failed"), 0)
+        self._shown: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
+
+    def for_map(self, name: str) -> SeriesDisplay:
+        self._name = name
+        self._earlier = {key: self.progress.get(key, 0) for key in self._earlier}
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Does nothing, since another map may follow."""
+
+    def end(self) -> None:
+        super().__exit__()
+
+    def say(self, text: str) -> None:
+        for line in text.splitlines(keepends=True):
+            if line not in self._shown:
+                self._shown.append(line)
+                super().say(line)
+
+    def update(self, progress: dict[str, Any]) -> None:
+        super().update({**progress, **{k: n + progress[k] for k, n in self._earlier.items()}})
+
+    def _is_final(self) -> bool:
+        return self._has_ended

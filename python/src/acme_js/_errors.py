@@ -30,6 +30,8 @@ class MapError(AcmeError):
         self.failed = list(failed)
         #: The ``position``, ``id`` and ``text`` of each call that the message shows.
         self._shown_calls: list[dict[str, Any]] = []
+        #: The ``code`` of the first failed call's error, and the ``pickle`` of its exception.
+        self._first_error: dict[str, Any] = {}
 
 
 def with_short_traceback(error: Exception) -> Exception:
@@ -50,7 +52,7 @@ def warn(text: str) -> None:
     """Attributes the warning to the user's line."""
     frame, level = sys._getframe(), 1
     while frame.f_back and frame.f_globals.get("__name__", "").startswith(
-        ("acme_js", "contextlib")
+        ("acme_js", "contextlib", "joblib.", "sklearn.")
     ):
         frame, level = frame.f_back, level + 1
     warnings.warn(text, stacklevel=level)

@@ -110,7 +110,7 @@ class Fingerprints:
         self._read_by_code = self.mentioned & (_READS_DOCSTRINGS | _READS_HINTS)
         if self._read_by_code:
             notes = sorted(map(self.notes_of, self.definitions.values()))
-            parts["a docstring or type hint"] = _joined(notes)
+            parts["a docstring or type hint"] = joined(notes)
         self.details.update(self.code.details)
         self.extended.update(self.code.extended)
         return parts
@@ -118,7 +118,7 @@ class Fingerprints:
     def of(self, name: str, value: Any, others: Sequence[Fingerprint] = ()) -> Fingerprint:
         """Fingerprints an argument, which may share objects with the code and other arguments."""
         walk = _Walk(self, None, [self.code.marks, *(one.marks for one in others)])
-        digest = _joined(["argument", walk.named(name, value)])
+        digest = joined(["argument", walk.named(name, value)])
         if walk.details:
             self.details[digest] = {**walk.details[name], "": type(value).__name__}
         if walk.extended:
@@ -130,7 +130,7 @@ class Fingerprints:
         if id(value) not in self._definitions:
             walk = _Walk(self, collections.deque())
             parts = sorted(walk.parts({getattr(value, "__name__", ""): value}).items())
-            digest, extended = _joined(map(str, parts)), min(walk.extended.values(), default=None)
+            digest, extended = joined(map(str, parts)), min(walk.extended.values(), default=None)
             self._definitions[id(value)] = Fingerprint(digest, walk.marks, extended)
         return self._definitions[id(value)]
 
@@ -238,7 +238,7 @@ class _Walk:
         is_shown = self._pending is None or self is self._found.code
         if is_named and is_shown and self._found.details_left > 0:
             self._found.details_left -= 1
-            self.details.setdefault(self._name, {})["".join(self._path)] = _joined([digest])[:8]
+            self.details.setdefault(self._name, {})["".join(self._path)] = joined([digest])[:8]
         self._path.pop()
         return step + digest
 
@@ -249,7 +249,7 @@ class _Walk:
         if id(value) not in self._known:
             # A placeholder digest, used if the value contains itself.
             self._known[id(value)] = value, f"cycle {len(self._path)}"
-            self._known[id(value)] = value, _joined([kind.__name__, *self._pieces(value)])
+            self._known[id(value)] = value, joined([kind.__name__, *self._pieces(value)])
         digest = self._known[id(value)][1]
         # Do not track identity inside sets, whose order differs between processes.
         if self._sets or digest.startswith("cycle") or not has_identity(value):
@@ -259,7 +259,7 @@ class _Walk:
             return digest
         for marks in (*self._outer, self.marks):
             if id(value) in marks:
-                return _joined([digest, "again", marks[id(value)]])
+                return joined([digest, "again", marks[id(value)]])
         self._found.alive.append(value)
         self.marks[id(value)] = f"{digest} {self._number(digest, value)}"
         return digest
@@ -476,7 +476,8 @@ def _is_variable_name(constant: object) -> bool:
     return isinstance(constant, str) and constant.isidentifier() and constant.isupper()
 
 
-def _joined(pieces: Iterable[str]) -> str:
+def joined(pieces: Iterable[str]) -> str:
+    """Returns one fingerprint for a sequence of texts."""
     return _hash("\n".join(pieces).encode(errors="surrogatepass"))
 
 

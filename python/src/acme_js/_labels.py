@@ -46,11 +46,15 @@ HASH_DIGITS = 6
 def describe_arguments(calls: Calls, references: dict[str, list[str]]) -> list[dict[str, Any]]:
     """Returns the ``arguments`` of a request. Two values are equal if their references are.
 
-    Entries without references come last. They are extra table columns, not arguments.
+    Entries without references come last. They are extra table columns, not arguments. Entries
+    without labels are not shown.
     """
     labels: dict[str, list[Any]] = {}
     extras = [(name, _Labeller(name).labels(values, [])) for name, values in calls.indexes]
     for name, column in calls.columns.items():
+        if not column.is_counted:
+            labels[name] = []
+            continue
         labels[name] = _Labeller(name).labels(column.values, references[name])
         if kinds := _distinguishing_types(column.values, labels[name], references[name]):
             extras.append((f"{name}_type", kinds))

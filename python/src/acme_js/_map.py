@@ -247,7 +247,7 @@ class ParallelMap:
             if options.get("stopClient") is True:
                 ending.callback(_pool.close_idle)
             connection = ending.enter_context(_connected(op, options))
-            display = ending.enter_context(Display(self._name, shows_progress))
+            display = ending.enter_context(self._new_display(shows_progress))
             pickled = self._pickled(calls, given, connection)
             for text in pickled.warnings:
                 warn(text)
@@ -294,6 +294,9 @@ class ParallelMap:
                 import_seconds = display.progress.get("importMs", 0) / 1000
                 _reuse_hint.note_map(import_seconds, time.perf_counter() - start)
             return answer
+
+    def _new_display(self, shows_progress: bool) -> Display:
+        return Display(self._name, shows_progress)
 
     def _collect(self, events: list[Event], options: dict[str, Any]) -> Any:
         import numpy

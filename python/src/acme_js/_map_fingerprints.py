@@ -11,7 +11,7 @@ import numpy
 
 from acme_js import _bytecode
 from acme_js._arguments import Calls
-from acme_js._fingerprint import Fingerprint, Fingerprints
+from acme_js._fingerprint import Fingerprint, Fingerprints, joined
 from acme_js._programs import program
 
 #: Longer strings are pickled instead of being written as literals.
@@ -40,6 +40,7 @@ class MapFingerprints:
         #: The names of the variables and shared arguments that hold a random generator.
         self.shared_generators = set(found.generators)
         self._refer_to_own(shared)
+        self._refer_to_uncounted()
 
     def setting_parts(self, settings: Settings) -> dict[str, str]:
         return {
@@ -60,7 +61,7 @@ class MapFingerprints:
     def _refer_to_shared(self) -> list[Fingerprint]:
         shared: list[Fingerprint] = []
         for name, column in sorted(self.definition.calls.columns.items()):
-            if column.is_shared:
+            if column.is_shared and column.is_counted:
                 reference = _literal(column.values[0])
                 if reference is None:
                     shared.append(self.found.of(name, column.values[0], shared))
@@ -69,7 +70,7 @@ class MapFingerprints:
 
     def _refer_to_own(self, shared: list[Fingerprint]) -> None:
         columns = sorted(self.definition.calls.columns.items())
-        own = {name: column.values for name, column in columns if not column.is_shared}
+        own = {k: one.values for k, one in columns if one.is_counted and not one.is_shared}
         known: dict[int, Fingerprint] = {}
         for row in zip(*own.values(), strict=True):
             earlier: list[Fingerprint] = []
@@ -83,6 +84,17 @@ class MapFingerprints:
                     linked = [x for x in earlier if not x.marks.keys().isdisjoint(alone.marks)]
                     earlier.append(self.found.of(name, value, shared + linked) if linked else alone)
                 self.references[name].append(reference or f"#{earlier[-1].digest}")
+
+    def _refer_to_uncounted(self) -> None:
+        """Names each such value after the other arguments of its call, so that it adds nothing."""
+        calls = self.definition.calls
+        uncounted = [name for name, column in calls.columns.items() if not column.is_counted]
+        counted = [one for name, one in self.references.items() if name not in uncounted]
+        for name in uncounted:
+            column = calls.columns[name]
+            for at in range(len(column.values)):
+                others = [] if column.is_shared else [x[min(at, len(x) - 1)] for x in counted]
+                self.references[name].append(f"#{joined([name, *others])}")
 
 
 def _literal(value: Any) -> str | None:

@@ -11,6 +11,7 @@ import threading
 from collections.abc import Iterator
 
 from acme_js._connection import Connection, surroundings
+from acme_js._display import Display
 
 #: The maximum number of processes kept after concurrent use.
 KEPT_MAX = 4
@@ -52,6 +53,15 @@ def close_idle() -> bool:
     for connection in idle:
         connection.close()
     return bool(idle)
+
+
+def end_kept_jobs() -> None:
+    """Cancels the batch jobs that the unused processes have kept for further maps."""
+    with contextlib.ExitStack() as ending:
+        for connection in iter(_take_idle, None):
+            ending.callback(connection.in_use.release)
+            with Display() as display:
+                connection.ask({"op": "endJobs"}, display)
 
 
 def _take_idle() -> Connection | None:

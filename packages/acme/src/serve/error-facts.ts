@@ -10,6 +10,12 @@ export function errorFacts(error: unknown, signal: AbortSignal): object {
   const calls = error instanceof MapError && {
     failed: error.failedIndexes,
     shownCalls: error.shownCalls,
+    firstError: firstErrorOf(error),
   };
   return { code, message: error.pythonMessage ?? message, ...calls };
+}
+
+function firstErrorOf({ cause }: MapError): object {
+  const { code, pickle } = Object(cause) as { code?: string; pickle?: string };
+  return { code, pickle };
 }

@@ -4,6 +4,7 @@
 import { createInterface } from "node:readline";
 import {
   currentClient,
+  endKeptJobs,
   keepWorkersWarm,
   makeObjectsFolder,
   type ObjectsFolder,
@@ -55,7 +56,7 @@ export async function serve({ fd, version, signal }: ServeOptions): Promise<void
   stop.abort();
   await working;
   await session.release();
-  await Promise.all([endWarmWorkers(), currentClient()?.close()]);
+  await Promise.all([endWarmWorkers(), endKeptJobs(), currentClient()?.close()]);
 }
 
 class Session {
@@ -110,6 +111,8 @@ class Session {
         return this.#runs[request.op](request as never);
       case "wait":
         return unlessInterrupted(this.#runs.wait(request, signal), signal);
+      case "endJobs":
+        return endKeptJobs();
       case "interrupt":
         return this.release();
       default:

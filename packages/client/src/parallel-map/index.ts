@@ -36,6 +36,7 @@ export { consolidate, tidy, updateContainer } from "./control/upkeep.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
+export { endKeptJobs } from "./dispatch/kept-jobs.js";
 export { keepWorkersWarm } from "./dispatch/local-workers.js";
 export { DiskFullError } from "./errors/disk-full.js";
 export {

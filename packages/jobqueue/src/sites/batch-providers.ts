@@ -7,15 +7,10 @@ import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import {
-  asksForNone,
-  awaitFirstWorker,
-  coordinatorMibOf,
-  jobOptionsFor,
-  workersFor,
-} from "./map-jobs.js";
+import { asksForNone, awaitFirstWorker, coordinatorMibOf, jobOptionsFor } from "./map-jobs.js";
 import { coordinatorText, mib, parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
+import { workersFor } from "./worker-count.js";
 
 const systems = [
   ["pbs", "PBS", clusters.PBSCluster],

@@ -11,16 +11,10 @@ import { awaitWorkers } from "./await-workers.js";
 import { siteLimits } from "./limits.js";
 import { type CallMemory, mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
+import { workersFor } from "./worker-count.js";
 
 /** The timeout that the status line shows without `setupTimeout`. The wait continues after it. */
 const waitMs = 60_000;
-
-export function workersFor({ workers, calls, script }: ProvideOptions): number | undefined {
-  if (calls === undefined) return workers;
-  // A user's batch script gets one job per call, as it would in a job array.
-  if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));
-  return workers ?? Math.max(1, Math.min(calls, siteLimits.workersUnasked));
-}
 
 /** Whether a cluster starts with only its adopted jobs, and leaves it to the map to request more. */
 export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>

@@ -10,17 +10,12 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import {
-  asksForNone,
-  callMemoryOf,
-  coordinatorMibOf,
-  jobOptionsFor,
-  workersFor,
-} from "./map-jobs.js";
+import { asksForNone, callMemoryOf, coordinatorMibOf, jobOptionsFor } from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
+import { workersFor } from "./worker-count.js";
 
 export const slurmProvider: ClusterProvider = {
   name: "slurm",

@@ -34,6 +34,8 @@ export interface ExceptionFacts {
   readonly printed?: string | undefined;
   /** How many arguments the failed call passed by position, if that is known. */
   readonly positionalCount?: number | null | undefined;
+  /** The exception's pickle in base64. Only the calls of the joblib backend have it. */
+  readonly pickle?: string | null | undefined;
   /** The failed call's printed output, if the call belongs to a map. */
   readonly output?: CallOutput | undefined;
   readonly cause?: unknown;
@@ -52,6 +54,8 @@ export class PythonException extends RemoteError {
   readonly traceback: string;
   /** @internal How many arguments the failed call passed by position, if that is known. */
   declare readonly positionalCount?: number;
+  /** @internal The exception's pickle in base64, which is passed on to Python unread. */
+  declare readonly pickle?: string;
 
   readonly #facts: ExceptionFacts;
 
@@ -66,6 +70,7 @@ export class PythonException extends RemoteError {
     this.traceback = traceback === "" ? "" : `Traceback (most recent call last):\n${traceback}`;
     Object.defineProperty(this, "name", { value: facts.name, configurable: true, writable: true });
     if (typeof facts.positionalCount === "number") this.positionalCount = facts.positionalCount;
+    if (facts.pickle) this.pickle = facts.pickle;
     this.stack = facts.printed || [this.summary, this.traceback].filter(Boolean).join("\n");
   }
 

@@ -388,6 +388,7 @@ const withoutFlag = {
   onProgress: {},
   handleSignals: {},
   inputWarnings: {},
+  keepsJobs: {},
 } satisfies Group;
 
 /** The options that have a flag, by their section of `--help`. */

@@ -19,6 +19,8 @@ import { pickledOf, pythonFacts } from "../../python/python-function.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { idleAllocationText } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
+import { keepJobs, takeKeptJobs } from "./kept-jobs.js";
+import { dispatchLimits } from "./limits.js";
 import { LocalWorkers } from "./local-workers.js";
 import { shareOf } from "./map-cluster.js";
 import { pythonSpecOf } from "./python-route.js";
@@ -92,9 +94,14 @@ export async function withClient<T>(
 ): Promise<T> {
   const { stopClient = "auto" } = options;
   const found = options.client ?? (options.local ? undefined : currentClient());
-  const { client, workers, ...from }: OwnClient =
-    found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
   const isOwn = found === undefined;
+  const { wish, definition, signal } = options;
+  const keepsJobs = isOwn && definition?.options.keepsJobs && !wish.isOneOfSeveral;
+  const kept = keepsJobs ? await takeKeptJobs(wish) : undefined;
+  const { client, workers, ...from }: OwnClient = isOwn
+    ? ((kept && { ...kept, isOwn }) ?? (await startOwn(options)))
+    : { client: found, origin: originOf(options) };
+  if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(wish, dispatchLimits.warmMs);
   let left: Promise<void> | undefined;
   const leave = () => {
     left ??= (async () => {
@@ -106,10 +113,10 @@ export async function withClient<T>(
   try {
     return await use(client, from, leave);
   } finally {
-    const { definition, signal } = options;
     const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
     if (workers && definition && pickledOf(definition.fn) && mayStay)
       await workers.release(spareFor(definition));
+    else if (keepsJobs && mayStay) keepJobs({ client, origin: from.origin }, wish);
     else await leave();
   }
 }

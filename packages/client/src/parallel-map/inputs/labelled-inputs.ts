@@ -8,24 +8,25 @@ import { type Inputs, makeInputs } from "./inputs.js";
 
 /**
  * Builds the inputs of a Python map. Entries of `given` that have no references come last; they are shown
- * in the results table but not passed to calls.
+ * in the results table but not passed to calls. Those that have no labels are passed but not shown.
  */
 export function labelledInputs(count: number, given: readonly MappedArgument[]): Inputs {
   const columns: Column[] = [];
   const shared: unknown[] = [];
   const sharedByName: [string, unknown][] = [];
   const own: [string, number][] = [];
-  const sources = given.map(({ name, isShared, labels, references }): ArgumentSource => {
-    if (isShared) {
-      sharedByName.push([name, references[0]]);
-      return { from: "shared", at: shared.push(labelOf(labels[0])) - 1 };
-    }
-    if (references.length === labels.length)
+  const isShown = ({ labels, references }: MappedArgument) => labels.length >= references.length;
+  const sources = given.flatMap((argument): ArgumentSource[] => {
+    const { name, isShared, labels, references } = argument;
+    if (isShared) sharedByName.push([name, references[0]]);
+    else if (references.length >= labels.length)
       own.push([name, columns.push({ name, values: references }) - 1]);
-    return { from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 };
+    if (!isShown(argument)) return [];
+    if (isShared) return [{ from: "shared", at: shared.push(labelOf(labels[0])) - 1 }];
+    return [{ from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 }];
   });
   sources.push({ from: "fields", at: shared.push(Object.fromEntries(sharedByName)) - 1, own });
-  const notes = given.map(({ name, isShared, labels, references }) => {
+  const notes = given.filter(isShown).map(({ name, isShared, labels, references }) => {
     if (references.length < labels.length) return `${name}: only in the table`;
     return `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`;
   });

@@ -164,6 +164,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    * that an update notices changes to them. Default: the setting `map.observe`, else true.
    */
   readonly observe?: boolean | undefined;
+  /** @internal Whether the map's batch jobs stay for the next map with this option, until `endKeptJobs`. */
+  readonly keepsJobs?: boolean | undefined;
   /** @internal Warnings from when `acme map` read the inputs. They are stored with the run. */
   readonly inputWarnings?: readonly string[] | undefined;
   /** Whether to print status messages and a progress bar to stderr; default true. */

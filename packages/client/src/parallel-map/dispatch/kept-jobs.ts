@@ -1,0 +1,39 @@
+// Keeps the batch jobs of a map for the next map with the same job options, so that the maps of a joblib
+// block wait in the queue only once. Each map owns the jobs while it runs, as if it had submitted them.
+import type { Client } from "../../client.js";
+import type { ProvideOptions } from "../../provide-options.js";
+import { dispatchLimits } from "./limits.js";
+
+/** A cluster that a map has started, and its description for messages. */
+interface StartedCluster {
+  readonly client: Client;
+  readonly origin: string;
+}
+
+let kept: (StartedCluster & { readonly key: string; readonly timer: NodeJS.Timeout }) | undefined;
+
+/** Equal for maps that would submit the same kind of job. */
+const keyOf = (request: ProvideOptions): string =>
+  JSON.stringify([{ ...request, calls: 0, jobName: "", withoutJobs: null }, process.cwd()]);
+
+/** Returns the kept cluster if its jobs suit the request. Otherwise ends it. */
+export async function takeKeptJobs(request: ProvideOptions): Promise<StartedCluster | undefined> {
+  if (kept?.key !== keyOf(request) || !kept.client.isOpen) return void (await endKeptJobs());
+  const { client, origin, timer } = kept;
+  kept = undefined;
+  clearTimeout(timer);
+  return { client, origin };
+}
+
+export function keepJobs(cluster: StartedCluster, request: ProvideOptions): void {
+  const timer = setTimeout(() => void endKeptJobs(), dispatchLimits.warmMs);
+  kept = { ...cluster, key: keyOf(request), timer };
+}
+
+/** @internal Cancels the jobs that the last map has kept, if any. */
+export async function endKeptJobs(): Promise<void> {
+  const ending = kept;
+  kept = undefined;
+  clearTimeout(ending?.timer);
+  await ending?.client.close();
+}

@@ -1,0 +1,10 @@
+// Decides how many workers a map gets on a batch system.
+import type { ProvideOptions } from "@acme/client";
+import { siteLimits } from "./limits.js";
+
+export function workersFor({ workers, calls, script }: ProvideOptions): number | undefined {
+  if (calls === undefined) return workers;
+  // A user's batch script gets one job per call, as it would in a job array.
+  if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));
+  return workers ?? Math.max(1, Math.min(calls, siteLimits.workersUnasked));
+}

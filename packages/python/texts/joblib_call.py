@@ -1,0 +1,71 @@
+"""Makes one call of a joblib ``Parallel`` from a row of the map of ``acme_js.joblib``."""
+
+from __future__ import annotations
+
+import binascii
+import contextlib
+import traceback
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from . import pickler
+
+#: The columns that are not arguments. No parameter can have such a name.
+FUNCTION, CALLBACKS = "(function)", "(callbacks)"
+#: These two do not identify a call. The first has the wrapper of scikit-learn and the backend for
+#: nested calls, and the second the arguments that only say how far a search has come.
+CONTEXT, BOOKKEEPING = "(context)", "(bookkeeping)"
+#: A larger exception is reported by its name and message alone.
+EXCEPTION_BYTES = 2**20
+#: Of a longer traceback, the end is sent.
+TRACEBACK_CHARS = 50_000
+
+
+class Absent:
+    """Stands for an argument that other calls have, and this one has not."""
+
+
+class JoblibCall:
+    """``function`` is None if the calls have different ones. ``positional`` names columns."""
+
+    def __init__(
+        self, name: str, function: Callable[..., Any] | None, positional: Sequence[str]
+    ) -> None:
+        self.__name__ = name
+        self.function = function
+        self.positional = positional
+
+    def __call__(self, /, **row: Any) -> Any:
+        import joblib
+
+        given = {name: one for name, one in row.items() if one is not Absent}
+        function = given.pop(FUNCTION, self.function)
+        wrapper, (backend, n_jobs) = given.pop(CONTEXT)
+        # The callbacks are only there to be compared. The call has them in its bookkeeping.
+        given.pop(CALLBACKS, None)
+        given.update(given.pop(BOOKKEEPING, {}))
+        args = [given.pop(name) for name in self.positional if name in given]
+        if wrapper is not None:
+            kind, state = wrapper
+            function = kind(function)
+            vars(function).update(state)
+        try:
+            with joblib.parallel_config(backend=backend, n_jobs=n_jobs):
+                return function(*args, **given)
+        except BaseException as error:
+            _attach_pickle(error)
+            raise
+
+
+def _attach_pickle(error: BaseException) -> None:
+    """Lets ``serve.py`` send the exception, which ``Parallel`` must raise, and its traceback."""
+    text = ""
+    # A long chain of causes can exceed the recursion limit.
+    with contextlib.suppress(Exception):
+        # The first frame is this file's.
+        frames = error.__traceback__ and error.__traceback__.tb_next
+        text = "".join(traceback.format_exception(type(error), error, frames))
+    with contextlib.suppress(Exception):
+        data = pickler.dumps((error, text[-TRACEBACK_CHARS:]))
+        if len(data) <= EXCEPTION_BYTES:
+            vars(error)["__acme_pickle__"] = binascii.b2a_base64(data).decode()

@@ -1,0 +1,116 @@
+"""Turns the calls of a joblib ``Parallel`` into the function and columns of a map.
+
+Each argument becomes a column, so that calls are matched by their values and shown in the table,
+and an object that all calls have is stored once. What only says how far a search has come goes
+into a column that does not identify the call.
+"""
+
+from __future__ import annotations
+
+import inspect
+import re
+import sys
+import types
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from acme_js._arguments import Column, Columns, parameters_of
+from acme_js._programs import program
+
+#: What ``delayed`` makes of a call: its function, its arguments and its keywords.
+Item = tuple[Any, Sequence[Any], dict[str, Any]]
+
+#: The parameters of scikit-learn's own functions that do not affect their results.
+_COUNTERS = ("split_progress", "candidate_progress", "tree_idx", "n_trees", "verbose")
+#: These hold times, random ids and the whole search, and serve only to call the callbacks.
+_CONTEXTS = ("callback_ctx", "caller")
+#: What scikit-learn's wrapper of a function passes to workers.
+_WRAPPED = ("config", "warning_filters")
+
+
+def map_of(items: Sequence[Item], nested: tuple[Any, int | None]) -> tuple[Any, Columns]:
+    """``nested`` has the backend and the ``n_jobs`` for a ``Parallel`` inside a call."""
+    calls = program("joblib_call")
+    functions = [one.function if _is_wrapper(one) else one for one, _, _ in items]
+    common = functions[0] if all(_is_same(one, functions[0]) for one in functions) else None
+    positional = _positional_names(common, items)
+    contexts: dict[tuple[int, ...], Any] = {}
+    rows = []
+    for function, (outer, args, keywords) in zip(functions, items, strict=True):
+        row = {calls.FUNCTION: function} if common is None else {}
+        row.update(zip(positional, args, strict=False), **keywords)
+        if _is_sklearn(function):
+            row[calls.BOOKKEEPING] = _take_bookkeeping(row, calls.CALLBACKS)
+        # The wrapper's settings count as code anyway, and its warning filters depend on imports.
+        state = {k: vars(outer)[k] for k in _WRAPPED if function is not outer and k in vars(outer)}
+        context = (None if function is outer else (type(outer), state)), nested
+        key = (function is outer, *map(id, state.values()))
+        rows.append({**row, calls.CONTEXT: contexts.setdefault(key, context)})
+    names = list({name: None for row in rows for name in row})
+    columns = []
+    for name in names:
+        values = [row.get(name, calls.Absent) for row in rows]
+        # Whether bookkeeping is shared would change the identity of a single call.
+        is_shared = name != calls.BOOKKEEPING and all(one is values[0] for one in values)
+        is_counted = name not in (calls.CONTEXT, calls.BOOKKEEPING)
+        columns.append(Column(values[:1] if is_shared else values, is_shared, [], is_counted))
+    return calls.JoblibCall(_name_of(functions[0]), common, positional), Columns(columns, names)
+
+
+def unseeded_objects() -> Iterator[str]:
+    """Names the splitters and estimators without a seed among the callers of ``Parallel``."""
+    default = getattr(sys.modules.get("numpy.random.mtrand"), "_rand", None)
+    frame: types.FrameType | None = sys._getframe()
+    while frame is not None:
+        package = str(frame.f_globals.get("__name__")).partition(".")[0]
+        if package in ("sklearn", "nilearn", "mne", "imblearn"):
+            variables = frame.f_locals
+            owner = variables.get("self")
+            for one in (owner, variables.get("cv"), getattr(owner, "cv", None)):
+                if getattr(one, "random_state", 0) is None and getattr(one, "shuffle", True):
+                    yield type(one).__name__
+            if owner is None and any(one is default for one in variables.values()):
+                yield frame.f_code.co_name
+        frame = frame.f_back
+
+
+def _is_wrapper(function: Any) -> bool:
+    return _is_sklearn(type(function)) and type(function).__name__ == "_FuncWrapper"
+
+
+def _take_bookkeeping(row: dict[str, Any], callbacks_column: str) -> dict[str, Any]:
+    taken = {name: row.pop(name) for name in (*_COUNTERS, *_CONTEXTS) if name in row}
+    callbacks = getattr(taken.get("callback_ctx"), "_callbacks", None)
+    if callbacks == [] and "caller" in taken:
+        # A context refers to those of all other calls, so each call would store them all.
+        taken.update(dict.fromkeys(_CONTEXTS))
+    # A callback of the user's may stop a fit early.
+    if own := [one for one in callbacks or () if not _is_sklearn(type(one))]:
+        row[callbacks_column] = own
+    return taken
+
+
+def _positional_names(function: Any, items: Sequence[Item]) -> list[str]:
+    """Returns the names of the function's parameters, and numbers where those would mislead."""
+    parameters = (None if function is None else parameters_of(function)) or {}
+    kinds = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
+    names = [name for name, one in parameters.items() if one.kind in kinds]
+    keywords = {name for _, _, named in items for name in named}
+    return [
+        names[at] if at < len(names) and names[at] not in keywords else f"(argument {at + 1})"
+        for at in range(max(len(args) for _, args, _ in items))
+    ]
+
+
+def _is_same(one: Any, other: Any) -> bool:
+    """Each access to a method makes a new object."""
+    return one is other or (isinstance(one, types.MethodType) and one == other)
+
+
+def _is_sklearn(definition: Any) -> bool:
+    return str(getattr(definition, "__module__", "")).startswith("sklearn.")
+
+
+def _name_of(function: Any) -> str:
+    name = getattr(getattr(function, "func", function), "__name__", type(function).__name__)
+    return re.sub(r"^_+|\W", "", str(name)) or "call"

@@ -1,0 +1,43 @@
+"""A pytest plugin that runs joblib's own tests of its process backend, loky, with acme instead."""
+
+import os
+
+import acme_js.joblib  # noqa: F401
+
+# Some of the tests allow less time than a job needs to start. A SLURM that does not answer is not
+# used.
+os.environ["SLURM_CONF"] = os.devnull
+
+#: Why tests do not apply, and their names without `test_`.
+NOT_APPLICABLE = {
+    "generators are refused": """
+        parallel_timeout_fail_with_generator parallel_unordered_generator_returns_fastest_first
+        deadlock_with_generator multiple_generator_call multiple_generator_call_managed
+        multiple_generator_call_separated multiple_generator_call_separated_gc
+    """,
+    "calls are collected before the first starts, so there are no batches to size": """
+        dispatch_multiprocessing backend_batch_statistics_reset
+    """,
+    "a multiprocessing.Manager accepts only the descendants of its process": """
+        initializer_context initializer_parallel
+    """,
+    "they examine loky's pool or its variables": "error_capture parallel_thread_limit",
+    "large arrays are no np.memmap in a temporary folder": """
+        auto_memmap_on_arrays_from_generator memmapping_leaks
+    """,
+}
+EXCLUDED = {f"test_{name}" for names in NOT_APPLICABLE.values() for name in names.split()}
+
+
+def pytest_collection_modifyitems(items):
+    chosen = []
+    for item in items:
+        parameters = getattr(getattr(item, "callspec", None), "params", {})
+        if parameters.get("backend") == "loky" and item.originalname not in EXCLUDED:
+            parameters["backend"] = "acme"
+            chosen.append(item)
+    items[:] = chosen
+    # Some tests run scripts, which must register the backend too.
+    scope = vars(items[0].module)
+    for name in [one for one in scope if "_SCRIPT_TEMPLATE_" in one]:
+        scope[name] = "import acme_js.joblib\n" + scope[name]
