@@ -157,7 +157,9 @@ class AcmeBackend(ParallelBackendBase):
             self._display = self._display or SeriesDisplay(self._options.get("progress", True))
             pmap = _BlockMap(self._display, function, columns, n_inputs=len(items))
         options = {**self._defaults(parallel), **self._options}
-        options.update({k: one for k, one in parallel._backend_kwargs.items() if k in OF_CODE})
+        # From joblib 1.5 on, Parallel takes an initializer too.
+        given = getattr(parallel, "_backend_kwargs", {})
+        options.update({name: given[name] for name in OF_CODE if name in given})
         if self._folder:
             options["output_dir"] = os.path.join(self._folder, str(number))
         try:
