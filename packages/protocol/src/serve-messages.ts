@@ -159,6 +159,8 @@ export type ServeEvent =
       /** Successful calls only. */
       readonly done: number;
       readonly failed: number;
+      /** How many of the successful calls had their results before this map began. */
+      readonly resumed?: number | undefined;
       /** The longest time that a call has waited for the imports of large packages. */
       readonly importMs?: number | undefined;
       readonly firstFailure?: string | undefined;

@@ -173,7 +173,7 @@ class SeriesDisplay(Display):
 
     def __init__(self, shows_progress: bool) -> None:
         super().__init__("", shows_progress)
-        self._earlier = dict.fromkeys(("total", "done", "failed"), 0)
+        self._earlier = dict.fromkeys(("total", "done", "failed", "resumed"), 0)
         self._shown: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
 
     def for_map(self, name: str) -> SeriesDisplay:
@@ -198,3 +198,7 @@ class SeriesDisplay(Display):
 
     def _is_final(self) -> bool:
         return self._has_ended
+
+    def _counts(self) -> str:
+        kept = self.progress["resumed"]
+        return super()._counts() + f", {kept} kept from before" * (kept > 0)

@@ -286,14 +286,16 @@ class ParallelMap:
                     self._run = run._pinned(connection if connection.is_open else None)
                     self.results_container = run.results_container
                     if isinstance(error, KeyboardInterrupt):
-                        folder = f"output_dir={run.folder!r}"
-                        display.say(f"acme: interrupted; the same map with {folder} resumes it\n")
+                        display.say(f"acme: interrupted; {self._what_resumes(run)} resumes it\n")
                 raise
             self._run = run and run._pinned(connection)
             if "reuse_processes" not in given:
                 import_seconds = display.progress.get("importMs", 0) / 1000
                 _reuse_hint.note_map(import_seconds, time.perf_counter() - start)
             return answer
+
+    def _what_resumes(self, run: Run) -> str:
+        return f"the same map with output_dir={run.folder!r}"
 
     def _new_display(self, shows_progress: bool) -> Display:
         return Display(self._name, shows_progress)

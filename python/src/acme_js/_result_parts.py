@@ -56,7 +56,8 @@ def split(value: Any, path: Path = ()) -> Iterator[tuple[Path, Any]]:
         for name, entry in entries.items():
             yield from split(entry, (*path, str(name)))
     else:
-        yield path or ("result_0",), value
+        is_named = isinstance(value, xarray.DataArray) and isinstance(value.name, str)
+        yield path or (value.name if is_named else "result_0",), value
 
 
 def _entries_of(value: Any, is_whole: bool) -> dict[str, Any] | None:

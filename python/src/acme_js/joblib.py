@@ -26,7 +26,7 @@ from joblib.parallel import ParallelBackendBase, get_active_backend
 
 from acme_js import _clusters, _pool
 from acme_js._display import Display, SeriesDisplay
-from acme_js._errors import AcmeError, MapError
+from acme_js._errors import AcmeError, MapError, warn
 from acme_js._joblib_calls import Item, map_of, unseeded_objects
 from acme_js._keywords import PER_CALL
 from acme_js._map import ParallelMap
@@ -75,6 +75,8 @@ class AcmeBackend(ParallelBackendBase):
         self._map_count = 0
         self._display: SeriesDisplay | None = None
         self._is_block = False
+        #: Whether joblib has made the calls of a Parallel itself.
+        self._has_run_here = False
 
     def __repr__(self) -> str:
         return "acme"
@@ -105,6 +107,7 @@ class AcmeBackend(ParallelBackendBase):
             raise TypeError(f'give {name} to parallel_config(backend="acme"), not to Parallel')
         # With "all", joblib would ignore an exception of the generator and return an empty list.
         parallel.pre_dispatch = CALLS_MAX + 1
+        self._has_run_here |= count == 1
         self._is_block |= get_active_backend()[0] is self
         return count
 
@@ -143,6 +146,10 @@ class AcmeBackend(ParallelBackendBase):
     def terminate(self) -> None:
         if not self._is_block:
             self._end_block()
+
+    def _warn_if_unused(self) -> None:
+        if self._display is None and self._has_run_here:
+            warn("with n_jobs=1 or None, joblib has not used the backend acme: give n_jobs=-1")
 
     def _end_block(self) -> None:
         display, self._display, self._is_block = self._display, None, False
@@ -197,6 +204,9 @@ class _BlockMap(ParallelMap):
             )
         return pickled
 
+    def _what_resumes(self, run: Any) -> str:
+        return "running the same block again"
+
     def _new_display(self, shows_progress: bool) -> Display:
         return self._display.for_map(self._name)
 
@@ -245,6 +255,7 @@ def _ending_blocks(unregister: Callable[[Any], None]) -> Callable[[Any], None]:
         unregister(config)
         backend = config.parallel_config["backend"]
         if isinstance(backend, AcmeBackend) and get_active_backend()[0] is not backend:
+            backend._warn_if_unused()
             backend._end_block()
 
     return ending

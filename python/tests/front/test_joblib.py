@@ -102,4 +102,8 @@ class Contract(InFolder):
         self.assertEqual(script([1, 2, 2], batch_size=2, n_workers=count + 3), ([], count))
         with self.assertRaisesRegex(acme_js.AcmeError, "1 new input.*update=True"):
             script([3, 1, 2, 2])
-        self.assertEqual(script([3, 1, 2, 2], update=True)[0], ["3", "3"])
+        with contextlib.redirect_stderr(io.StringIO()) as output:
+            self.assertEqual(script([3, 1, 2, 2], update=True, progress=True)[0], ["3", "3"])
+        self.assertRegex(output.getvalue(), r"8/8 done .*, 6 kept from before\n\Z")
+        with self.assertWarnsRegex(UserWarning, "give n_jobs=-1"), block(output_dir="out"):
+            Parallel()([delayed(abs)(1)])

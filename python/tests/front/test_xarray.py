@@ -215,6 +215,10 @@ class Inputs(InFolder):
 
 
 class Values(InFolder):
+    def test_a_data_array_keeps_its_name(self):
+        data = computed(lambda a: xr.DataArray([a, 0], dims="t", name="v"), [1, 2]).to_xarray("v")
+        self.assert_values(data, v=[[1, 0], [2, 0]])
+
     def test_types_beside_a_failed_call(self):
         day = np.datetime64("2020-01-02", "s")
         row = {"big": 2**53 + 1, "huge": 2**70, "n": 3, "ok": True, "text": "a", "z": 1j}

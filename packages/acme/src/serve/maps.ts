@@ -107,7 +107,7 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
 }
 
 function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
-  const { total, done, failed, failures, importMs } = report;
+  const { total, done, failed, resumed, failures, importMs } = report;
   const [first] = failures;
   const text = first && `${callName(first, true)}: ${first.error.name}: ${first.error.message}`;
   return {
@@ -115,6 +115,7 @@ function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent 
     total,
     done,
     failed,
+    resumed,
     importMs,
     firstFailure: text && shortenEnd(text, commandLimits.errorChars),
     dashboard: dashboard?.link,
