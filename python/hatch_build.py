@@ -1,8 +1,14 @@
-"""Puts acme's JavaScript into the wheel and the source distribution, built from this clone."""
+"""Puts acme's JavaScript into the wheel and the source distribution, built from this clone.
+
+With ``ACME_BUNDLE_NODE=1`` the wheel also gets the Node that runs the build, and a platform tag.
+"""
 
 from __future__ import annotations
 
+import json
 import os
+import platform
+import re
 import runpy
 import subprocess
 import tempfile
@@ -11,9 +17,27 @@ from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
+#: The libraries that the official archives of Node expect of the system.
+SYSTEM_LIBRARY = re.compile(
+    r"(linux-vdso|ld-linux.*|lib(atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so"
+)
+#: Where the licence is, above Node's `bin`: in the official archives, and in NodeSource's packages.
+LICENCE_PLACES = ("LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE")
+#: Prints the path of Node's binary, and the libraries that it has loaded.
+DESCRIBE_NODE = """process.report.excludeNetwork = true;
+JSON.stringify([process.execPath, process.report.getReport().sharedObjects])"""
+
 
 class JavaScriptHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
+        # pip isolates a build through these variables. They would keep a `node` or `npx` that is a
+        # Python script from importing its own package.
+        for name in ("PYTHONPATH", "PYTHONNOUSERSITE"):
+            os.environ.pop(name, None)
+        is_wheel = self.target_name == "wheel" and version != "editable"
+        # This comes first, so that an unsuitable Node is refused before minutes of building.
+        if is_wheel and os.environ.get("ACME_BUNDLE_NODE") == "1":
+            _bundle_node(self._find_node(), build_data)
         self._folder = tempfile.TemporaryDirectory(prefix="acme-wheel-")
         # A source distribution has it ready.
         modules = Path(self.root, "node_modules")
@@ -35,13 +59,43 @@ class JavaScriptHook(BuildHookInterface):
                 f"{script} is missing: this package is built in a whole clone of acme. Install "
                 "from there, or install a wheel that was built there"
             )
-        # pip isolates a build through these variables. They would keep a `node` or `npx` that is a
-        # Python script from importing its own package.
-        for name in ("PYTHONPATH", "PYTHONNOUSERSITE"):
-            os.environ.pop(name, None)
+        subprocess.run([self._find_node(), script, modules], check=True)
+
+    def _find_node(self) -> str:
         node = runpy.run_path(str(Path(self.root, "src/acme_js/_node.py")))
         try:
-            subprocess.run([node["find_node"](), script, modules], check=True)
+            return str(node["find_node"]())
         except node["NodeError"] as error:
             # Without a traceback, which would hide the message in the installer's output.
             raise SystemExit(str(error)) from None
+
+
+def _bundle_node(node: str, build_data: dict[str, Any]) -> None:
+    # An empty environment keeps LD_PRELOAD from adding libraries.
+    described = subprocess.run([node, "-p", DESCRIBE_NODE], capture_output=True, env={})
+    if described.returncode != 0:
+        raise _unsuitable(node, "does not run without its environment variables")
+    path, libraries = json.loads(described.stdout)
+    binary = Path(path)
+    # The binary names the version of each symbol that it takes from glibc.
+    versions = re.findall(rb"\0GLIBC_2\.(\d+)(?:\.\d+)?(?=\0)", binary.read_bytes())
+    if not versions:
+        raise _unsuitable(node, "is not built for Linux with glibc")
+    if own := [name for one in libraries if not SYSTEM_LIBRARY.match(name := Path(one).name)]:
+        raise _unsuitable(node, f"needs libraries that other machines lack, such as {own[0]}")
+    places = (binary.parent.parent / one for one in LICENCE_PLACES)
+    found = (one for one in places if one.is_file() and b"Node.js is licensed" in one.read_bytes())
+    licence = next(found, None)
+    if licence is None:
+        raise _unsuitable(node, "has no LICENSE beside its folder bin, which must go with it")
+    build_data["force_include"][str(binary)] = "acme_js/node/bin/node"
+    build_data["force_include"][str(licence)] = "acme_js/node/LICENSE"
+    build_data["pure_python"] = False
+    build_data["tag"] = f"py3-none-manylinux_2_{max(map(int, versions))}_{platform.machine()}"
+
+
+def _unsuitable(node: str, why: str) -> SystemExit:
+    return SystemExit(
+        f"{node} cannot go into the wheel, since it {why}. On Linux, unpack an archive from "
+        "https://nodejs.org/en/download, and set ACME_NODE to its bin/node"
+    )

@@ -7,7 +7,7 @@ import { TestFolder } from "../commands/processes.js";
 import { npmEnvironment } from "../npm.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { repositoryRoot } from "../tidy/repository.js";
-import { installingMs } from "./installed.js";
+import { installingMs, pythonProject } from "./installed.js";
 
 const functions = {
   "node.ts": "export const f = (_: number): string => process.execPath;",
@@ -37,4 +37,10 @@ it("brings Node, Python and acme, which work without activation", {
   };
   expect(await resultOf("node.ts")).toBe(join(prefix, "bin/node"));
   expect(await resultOf("python.py")).toBe(join(prefix, "bin/python"));
+
+  const bundling = { ACME_BUNDLE_NODE: "1", ACME_NODE: join(prefix, "bin/node") };
+  const build = ["-m", "pip", "wheel", "--no-deps", pythonProject];
+  await expect(
+    execa(join(prefix, "bin/python"), build, { cwd: folder.path, env: bundling }),
+  ).rejects.toThrow(/cannot go into the wheel, since it needs libraries.*nodejs\.org/);
 });

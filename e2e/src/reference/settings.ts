@@ -79,6 +79,7 @@ export const readVariables: readonly Variable[] = [
     "How long calls wait for an edit of a program's script to be undone. Default: 600.",
   ],
   ["ACME_NODE", "The Node that the Python package and its commands use."],
+  ["ACME_BUNDLE_NODE", "`1` makes the build of the Python wheel put Node into it."],
   ["ACME_CONFIG", "An additional configuration file or folder. It must exist."],
   ["ACME_ROOT_CONFIG", "Replaces `/etc/acme`."],
   ["DASK_CONFIG", "An additional configuration file or folder of Dask."],

@@ -23,6 +23,7 @@ _IDENTIFY = r"process.version + '\nbinary: ' + process.execPath"
 _SLOW_START = ("NODE_OPTIONS", "NODE_EXTRA_CA_CERTS")
 _PACKAGE = Path(__file__).resolve().parent
 _HOW_TO_INSTALL = """To get Node without root, do one of these:
+  - install a wheel of acme that contains Node; see docs/guide/installing.md
   - run `conda install -c conda-forge nodejs` (or the same with mamba or micromamba)
   - load your site's module; `module avail node` lists them
   - unpack an archive from https://nodejs.org/en/download, and set ACME_NODE to its bin/node"""
@@ -54,12 +55,13 @@ def inherited_variables() -> dict[str, str]:
 
 
 def find_node() -> str:
-    """``ACME_NODE``, or else the first recent Node in the active environment or on the PATH."""
+    """``ACME_NODE``, or the first recent Node in the wheel, the active environment or the PATH."""
     if chosen := os.environ.get("ACME_NODE"):
         nodes = [shutil.which(os.path.expanduser(chosen))]
         problem = f"ACME_NODE is {chosen}, which is not an executable file"
     else:
-        nodes = [shutil.which("node", path=folder) for folder in (*_environment_folders(), None)]
+        folders = (str(_PACKAGE / "node/bin"), *_environment_folders(), None)
+        nodes = [shutil.which("node", path=folder) for folder in folders]
         problem = "there is no `node` on the PATH or in the active environment"
     code: ErrorCode = "NODE_MISSING"
     for node in filter(None, nodes):

@@ -1,0 +1,58 @@
+// The wheel that contains Node, installed with pip and with uv where the PATH has no Node, npm, git or compiler.
+import { mkdirSync, mkdtempSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { expect, it } from "vitest";
+import { slurmFarm } from "../slurm/farm.js";
+import { Installation, installingMs, pythonProject } from "./installed.js";
+
+const program = `
+import os
+def f(x):
+    return f"{os.environ.get('SLURMD_NODENAME', 'here')} {os.readlink(f'/proc/{os.getppid()}/exe')}"
+`;
+
+/** Returns a folder with the system's programs, except those that the wheel must not need. */
+function programsWithoutNode(parent: string): string {
+  const folder = join(parent, "programs");
+  mkdirSync(folder);
+  for (const name of readdirSync("/usr/bin")) {
+    if (/^(?:node|nodejs|np[mx]|git|cc|gcc)$/.test(name)) continue;
+    symlinkSync(join("/usr/bin", name), join(folder, name));
+  }
+  return folder;
+}
+
+it("runs maps here and on SLURM with its own Node", { timeout: installingMs }, async (context) => {
+  const farm = await slurmFarm(context);
+  const cwd = mkdtempSync(join(farm.shared, "with-node-"));
+  const installation = new Installation(cwd, farm.env);
+  await installation.create(context);
+  const build = ["-m", "pip", "wheel", "--no-deps", "--wheel-dir", "wheels", pythonProject];
+  await execa(installation.python, build, { cwd, env: { ACME_BUNDLE_NODE: "1" } });
+  const [name = ""] = readdirSync(join(cwd, "wheels"));
+  expect(name).toMatch(/-py3-none-manylinux_2_\d\d_(?:x86_64|aarch64)\.whl$/);
+  const wheel = join(cwd, "wheels", name);
+  const listed = await execa(installation.python, ["-m", "zipfile", "-l", wheel]);
+  expect(listed.stdout).toContain("acme_js/node/LICENSE");
+
+  const ofUv = { UV_TOOL_DIR: join(cwd, "tools"), UV_TOOL_BIN_DIR: join(cwd, "tools/bin") };
+  const env = { ...installation.env, ...ofUv, PATH: programsWithoutNode(cwd) };
+  const run = (file: string, ...args: string[]) => execa(file, args, { cwd, env });
+  await run(installation.command("pip"), "install", "--no-compile", wheel, "uv");
+  await run(installation.command("uv"), "tool", "install", "--python", installation.python, wheel);
+
+  writeFileSync(join(cwd, "f.py"), program);
+  for (const prefix of ["venv", "tools"]) {
+    const acme = join(cwd, prefix, "bin/acme");
+    for (const [place, flags] of [
+      ["here", ["--local"]],
+      ["node\\d", ["--mem-per-call", "200MB"]],
+    ] as const) {
+      const folder = `${prefix}${flags[0]}`;
+      await run(acme, "map", "f.py#f", "--input", "0:1", "-o", folder, ...flags);
+      const { stdout } = await run(acme, "results", folder, "--table");
+      expect(stdout).toMatch(new RegExp(`${place} ${cwd}/${prefix}/\\S+/acme_js/node/bin/node`));
+    }
+  }
+});
