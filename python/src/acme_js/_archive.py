@@ -167,6 +167,8 @@ class _Layer(pickler.Pickler):
         self.dump(value)
         #: The position in the memo and the object itself, by the object's id.
         self.objects: dict[int, tuple[int, Any]] = self.memo.copy()
+        # See `dumps` for why the memo must be cleared.
+        self.clear_memo()
 
     def own_objects(self) -> dict[int, Any]:
         """Returns the objects whose identity must be preserved within a call, by id."""

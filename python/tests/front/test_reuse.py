@@ -2,6 +2,7 @@
 
 import contextlib
 import decimal
+import gc
 import gzip
 import importlib
 import io
@@ -14,6 +15,7 @@ import sys
 import sysconfig
 import textwrap
 import warnings
+import weakref
 from pathlib import Path
 from unittest import mock
 
@@ -103,6 +105,17 @@ class Reuse(WithLibrary):
         [other] = results(pid, reuse_processes=False)
         self.assertNotIn(other, pids)
         self.assertFalse(os.path.exists(f"/proc/{pids[0]}"))
+
+    def test_the_kernel_does_not_keep_the_arguments_of_a_map(self):
+        class Model:
+            pass
+
+        model = Model()
+        reference = weakref.ref(model)
+        results(lambda _, model: 0, model=model)
+        del model
+        gc.collect()
+        self.assertIsNone(reference())
 
     def test_a_file_that_an_earlier_map_has_read_counts_and_replaces_the_process(self):
         def load(x):
