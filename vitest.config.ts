@@ -46,24 +46,27 @@ const unit = {
 
 /** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
-  "e2e/src/{commands,fuzz,memory,pack,reference,rerun,sim}/**/*.test.ts",
+  "e2e/src/{cluster-processes,fuzz,memory,packaging,reference,rerun,sim}/**/*.test.ts",
   "e2e/src/client/{large-maps,new-scheduler}.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
-  "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
+  "e2e/src/cli/{log-and-debug,map-command,map-inputs,map-workbook,top,unread-output}.test.ts",
+  "e2e/src/dashboard/{activities,dashboard-link}.test.ts",
   "e2e/src/map/{acme-rules,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
-  "e2e/src/readme/{pages,readme}.test.ts",
+  "e2e/src/docs/{pages,readme}.test.ts",
   "e2e/src/resilience/{kill,shared-file-systems}.test.ts",
   "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
-  "e2e/src/tidy/linters.test.ts",
+  "e2e/src/code-rules/linters.test.ts",
   "examples/*/src/*.test.ts",
   // They need what takes long to install or start: Dask, MPI, Spark, a browser, ssh, another Node.
   "e2e/src/{mpi,python,spark}/**/*.test.ts",
-  "e2e/src/{front,security}/python.test.ts",
+  "e2e/src/{cli,security}/python.test.ts",
   "e2e/src/backend/contract.test.ts",
-  "e2e/src/front/{connect,frames,page,results-page}.test.ts",
+  "e2e/src/cli/connect.test.ts",
+  "e2e/src/dashboard/{frames,page}.test.ts",
+  "e2e/src/map/report-page.test.ts",
   "e2e/src/functions/newest-node.test.ts",
 ];
 
@@ -102,7 +105,7 @@ const soak = [
 /** What everybody does on SLURM, and one try of each other batch system. */
 const onSlurm = [
   "e2e/src/slurm/{allocation,cluster,doctor,sbatch,setup,takeover}.test.ts",
-  "e2e/src/queues/**/*.test.ts",
+  "e2e/src/batch-systems/**/*.test.ts",
 ];
 
 const systems = join(import.meta.dirname, "e2e/systems");
@@ -115,8 +118,8 @@ const ofSystems = readdirSync(systems)
 
 /** They take longest, so they begin first, lest one of them ends alone. */
 const longest = [
-  "readme/pages",
-  "pack/",
+  "docs/pages",
+  "packaging/",
   "spark/spark",
   "resilience/",
   "rerun/",
@@ -124,7 +127,7 @@ const longest = [
   "sim/sim",
   "functions/newest-node",
   "security/com",
-  "commands/",
+  "cluster-processes/",
 ];
 
 class LongestFirst extends BaseSequencer {

@@ -1,6 +1,6 @@
 // The whole of ABCpy, installed as the manual says, on our backend: as a plain script and under mpirun.
 import { afterAll, expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { families, needLauncher } from "../mpi/launchers.js";
 import { Installation, installingMs, pythonProject } from "../python/installed.js";
 import type { SkippableContext } from "../skip-with-reason.js";

@@ -6,7 +6,7 @@ import { Client, LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 
 const bytes = 32 * 2 ** 20;
 const rounds = 16;

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { Client, Event, Lock, ParallelMap, python, Queue, Semaphore, Variable } from "@acme/client";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { ChaosSite } from "../map/chaos-site.js";
 import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 

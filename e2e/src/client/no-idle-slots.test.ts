@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster, type LocalClusterOptions } from "@acme/client";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { command, contactIn, startMs, TestFolder } from "../commands/processes.js";
+import { command, contactIn, startMs, TestFolder } from "../cluster-processes/processes.js";
 
 const timeoutMs = 15_000;
 

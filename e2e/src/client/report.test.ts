@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Client, LocalCluster, ReportError } from "@acme/acme";
 import type { ProfileNode, Recording } from "@acme/protocol/dashboard";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 
 const folder = new TestFolder();
 let cluster: LocalCluster;

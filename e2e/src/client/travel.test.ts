@@ -14,7 +14,7 @@ import {
 } from "@acme/client";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { Matrix, zeros } from "./fixtures/matrix.mjs";
 
 let cluster: LocalCluster;

@@ -3,8 +3,8 @@
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { TestFolder } from "../commands/processes.js";
-import { needNode } from "../outside/other-node.js";
+import { TestFolder } from "../cluster-processes/processes.js";
+import { needNode } from "./other-node.js";
 
 test("large values in a cluster of node 26", { timeout: 240_000 }, async (context) => {
   using folder = new TestFolder();

@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 import { readResults } from "@acme/acme";
 import { afterAll, expect, type TestContext, test } from "vitest";
 import { runNpm } from "../npm.js";
-import { needNode } from "../outside/other-node.js";
+import { needNode } from "./other-node.js";
 
 const runs = 5;
 const run = promisify(execFile);

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool } from "@acme/comm";
 import { type Certificates, makeCertificates } from "@acme/credentials";
-import { childrenOf, command, type Running, startMs } from "../commands/processes.js";
+import { childrenOf, command, type Running, startMs } from "../cluster-processes/processes.js";
 import { ProbeReader } from "../harness/probe-reader.js";
 import { residentBytes } from "../memory/real-memory.js";
 

@@ -2,7 +2,7 @@
 // memory a process holds. Reads /proc, so on Linux alone; starts nothing.
 import { readdirSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { childrenOf } from "../commands/processes.js";
+import { childrenOf } from "../cluster-processes/processes.js";
 
 const ticksPerSecond = 100;
 

@@ -1,7 +1,7 @@
 // A page of results keeps what was not measured again.
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { alignedTable, renewSection } from "./summary.js";
 
 it("renews one section in its place, adds new ones, and keeps the others", () => {

@@ -13,7 +13,7 @@ import {
   type Running,
   startMs,
   workersAt,
-} from "../commands/processes.js";
+} from "../cluster-processes/processes.js";
 
 const fixture = (name: string) =>
   fileURLToPath(new URL(`../../src/map/fixtures/${name}`, import.meta.url));

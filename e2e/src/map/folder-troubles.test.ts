@@ -5,7 +5,13 @@ import { join } from "node:path";
 import { Client, LocalCluster, ParallelMap, range, verify } from "@acme/client";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { command, contactIn, startMs, TestFolder, workersAt } from "../commands/processes.js";
+import {
+  command,
+  contactIn,
+  startMs,
+  TestFolder,
+  workersAt,
+} from "../cluster-processes/processes.js";
 import { SmallDisk } from "../resilience/small-disk.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { itInSoak } from "../soak-mode.js";

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it, onTestFinished } from "vitest";
-import { TestBrowser, textOf } from "../front/browser.js";
+import { TestBrowser, textOf } from "../dashboard/browser.js";
 import { AcmeCommand } from "../harness/acme-command.js";
 
 const sweep = `

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, type KilledWorker, ParallelMap } from "@acme/client";
 import { expect, test } from "vitest";
-import { command, contactIn, startMs, workersAt } from "../commands/processes.js";
+import { command, contactIn, startMs, workersAt } from "../cluster-processes/processes.js";
 import { itInSoak } from "../soak-mode.js";
 import { temporaryFolder } from "./fixtures/map-site.js";
 

@@ -2,7 +2,7 @@
 // most memory that client and scheduler ever had. What is too much, is for others to say.
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { command, contactIn, startMs, TestFolder } from "../commands/processes.js";
+import { command, contactIn, startMs, TestFolder } from "../cluster-processes/processes.js";
 import { residentBytes } from "../memory/real-memory.js";
 import type { NoOpReport } from "./no-ops-program.js";
 

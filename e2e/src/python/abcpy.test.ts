@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { pythonFor, pythonSite } from "./site.js";
 

@@ -3,10 +3,10 @@ import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { npmEnvironment } from "../npm.js";
 import { skipWithReason } from "../skip-with-reason.js";
-import { repositoryRoot } from "../tidy/repository.js";
 import { installingMs, pythonProject } from "./installed.js";
 
 const functions = {

@@ -3,7 +3,7 @@
 // caller's business.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster, python } from "@acme/client";
-import { ask } from "../commands/processes.js";
+import { ask } from "../cluster-processes/processes.js";
 
 export interface CrossingOptions {
   /** The interpreter of the Python workers. */

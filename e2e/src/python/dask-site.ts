@@ -6,7 +6,13 @@ import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { makeCertificates } from "@acme/credentials";
 import { execa } from "execa";
-import { command, freePort, type Running, startMs, TestFolder } from "../commands/processes.js";
+import {
+  command,
+  freePort,
+  type Running,
+  startMs,
+  TestFolder,
+} from "../cluster-processes/processes.js";
 
 export interface DaskSiteOptions {
   readonly python: string;

@@ -4,10 +4,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { afterAll, expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
-import { examplesIn } from "../readme/examples.js";
+import { TestFolder } from "../cluster-processes/processes.js";
+import { readSource, repositoryRoot } from "../code-rules/repository.js";
+import { examplesIn } from "../docs/examples.js";
 import type { SkippableContext } from "../skip-with-reason.js";
-import { readSource, repositoryRoot } from "../tidy/repository.js";
 import { Installation, installingMs, pythonProject } from "./installed.js";
 
 const folder = new TestFolder();

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect } from "vitest";
-import { repositoryRoot } from "../tidy/repository.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 
 /** @param modules - without their suffix */
 export async function expectFrontTests(python: string, ...modules: string[]): Promise<void> {

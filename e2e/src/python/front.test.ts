@@ -2,10 +2,10 @@
 // The tests themselves are Python's.
 import { execa } from "execa";
 import { expect, it } from "vitest";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { install, interpreterOfRelease } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { itInSoak } from "../soak-mode.js";
-import { repositoryRoot } from "../tidy/repository.js";
 import { expectFrontTests } from "./front-tests.js";
 import { pythonFor } from "./site.js";
 

@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
-import { repositoryRoot } from "../tidy/repository.js";
 
 export const pythonProject = join(repositoryRoot, "python");
 

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { execa } from "execa";
 import { expect } from "vitest";
-import { repositoryRoot } from "../tidy/repository.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 
 const cwd = join(repositoryRoot, "python/tests/beside_loop");
 

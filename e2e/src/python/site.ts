@@ -14,7 +14,7 @@ import {
   type Running,
   startMs,
   TestFolder,
-} from "../commands/processes.js";
+} from "../cluster-processes/processes.js";
 import { installShared } from "../harness/python-environments.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { testedPython } from "./tested-python.js";

@@ -13,11 +13,11 @@ import { delimiter, dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
-import { contactIn, startMs } from "../commands/processes.js";
-import { installTarballs, packAll, publishablePackages } from "../pack/tarballs.js";
+import { contactIn, startMs } from "../cluster-processes/processes.js";
+import { repositoryRoot } from "../code-rules/repository.js";
+import { installTarballs, packAll, publishablePackages } from "../packaging/tarballs.js";
 import type { SkippableContext } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
-import { repositoryRoot } from "../tidy/repository.js";
 import { Installation, installingMs } from "./installed.js";
 
 /** Each doubles its input, but fails for 2 as long as the file `broken` exists. */

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { Installation, installingMs, pythonProject } from "./installed.js";
 
 const program = `

@@ -9,7 +9,7 @@ import {
   TSConfigReader,
   TypeScript as ts,
 } from "typedoc";
-import { readSource, repositoryRoot } from "../tidy/repository.js";
+import { readSource, repositoryRoot } from "../code-rules/repository.js";
 
 const entry = "packages/acme/src/index.ts";
 

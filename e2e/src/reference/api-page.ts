@@ -1,7 +1,7 @@
 // docs/reference/api.md: every export of @acme/acme, by topic, behind an index.
 // How a single export is written is the job of api-entry.ts.
 import { type DeclarationReflection as Declaration, ReflectionKind as Kind } from "typedoc";
-import { fromRoot } from "../tidy/repository.js";
+import { fromRoot } from "../code-rules/repository.js";
 import { type Context, entryBlocks, headingOf, isErrorClass, linkTo } from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { topicOf, topicTitles } from "./api-topics.js";

@@ -2,7 +2,7 @@
 // Runs the built programs, so the page cannot differ from what users see.
 import { join } from "node:path";
 import { execa } from "execa";
-import { repositoryRoot } from "../tidy/repository.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { anchorOf, code, fenced, type Page, pageText, prose, table } from "./markdown.js";
 import { matches } from "./product-source.js";
 

@@ -1,7 +1,7 @@
 // docs/reference/configuration.md: configuration keys and environment variables.
 // Keys for batch jobs come from the source; the others are in settings.ts and are checked against it.
 import type { DeclarationReflection } from "typedoc";
-import { readSource, type SourceFile } from "../tidy/repository.js";
+import { readSource, type SourceFile } from "../code-rules/repository.js";
 import { type Context, commentOf, linkTo, summaryOf } from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { code, fenced, type Page, pageText, table } from "./markdown.js";

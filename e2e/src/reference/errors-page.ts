@@ -1,7 +1,7 @@
 // docs/reference/errors.md: every class in the product that has a `code`, exported or not.
 // Reads syntax only, with TypeDoc's TypeScript: most of these classes are not in the API's model.
 import { TypeScript as ts } from "typedoc";
-import type { SourceFile } from "../tidy/repository.js";
+import type { SourceFile } from "../code-rules/repository.js";
 import { type Context, linkTo } from "./api-entry.js";
 import { meanings } from "./error-meanings.js";
 import { anchorOf, code, fenced, type Page, pageText, prose, table } from "./markdown.js";

@@ -2,7 +2,7 @@
 // Ends with 1 if a source lacks something, such as a description; the pages are written all the same.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../tidy/repository.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { readApi } from "./api-model.js";
 import { referencePages } from "./pages.js";
 

@@ -2,7 +2,7 @@
 // test of whether they are up to date share it.
 
 import type { DeclarationReflection } from "typedoc";
-import { fromRoot } from "../tidy/repository.js";
+import { fromRoot } from "../code-rules/repository.js";
 import type { Api } from "./api-model.js";
 import { apiPage, contextOf } from "./api-page.js";
 import { commandsPage } from "./commands-page.js";

@@ -1,6 +1,6 @@
 // The source files of the product, for the pages that list what the code contains.
 // Tests, fixtures and the dashboard's browser code are left out.
-import { listPaths, readSource, type SourceFile } from "../tidy/repository.js";
+import { listPaths, readSource, type SourceFile } from "../code-rules/repository.js";
 
 export function productSources(): SourceFile[] {
   return listPaths("packages")

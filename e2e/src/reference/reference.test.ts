@@ -1,7 +1,7 @@
 // The generated reference is up to date and complete, and the generator notices what is missing.
 import { beforeAll, expect, it } from "vitest";
-import { expectNone } from "../tidy/offences.js";
-import { readSource, type SourceFile } from "../tidy/repository.js";
+import { expectNone } from "../code-rules/offences.js";
+import { readSource, type SourceFile } from "../code-rules/repository.js";
 import { type Api, readApi } from "./api-model.js";
 import { apiPage, contextOf } from "./api-page.js";
 import { configurationPage } from "./configuration-page.js";

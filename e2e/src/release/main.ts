@@ -1,13 +1,13 @@
 // `pnpm release:check`: a dry run of publishing the npm packages and the Python distributions.
-// Uploads nothing and needs no account. What the packages hold is tested in e2e/src/pack and e2e/src/python.
+// Uploads nothing and needs no account. What the packages hold is tested in e2e/src/packaging and e2e/src/python.
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
+import { readManifest, repositoryRoot } from "../code-rules/repository.js";
 import { install } from "../harness/python-environments.js";
 import { npmEnvironment } from "../npm.js";
-import { pnpmCommand, publishablePackages } from "../pack/tarballs.js";
-import { readManifest, repositoryRoot } from "../tidy/repository.js";
+import { pnpmCommand, publishablePackages } from "../packaging/tarballs.js";
 
 const { version } = readManifest("packages/acme");
 const say = (line: string) => process.stdout.write(`${line}\n`);

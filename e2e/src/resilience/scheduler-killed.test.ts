@@ -13,7 +13,7 @@ import {
   type Running,
   startMs,
   TestFolder,
-} from "../commands/processes.js";
+} from "../cluster-processes/processes.js";
 import { pythonSite } from "../python/site.js";
 import { needsProc } from "../skip-with-reason.js";
 import { expectFasterInSoak, firstInCi, itInSoak } from "../soak-mode.js";

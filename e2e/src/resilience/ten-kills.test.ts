@@ -5,7 +5,13 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type Future } from "@acme/client";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { childrenOf, command, contactIn, startMs, TestFolder } from "../commands/processes.js";
+import {
+  childrenOf,
+  command,
+  contactIn,
+  startMs,
+  TestFolder,
+} from "../cluster-processes/processes.js";
 import { needsProc } from "../skip-with-reason.js";
 
 beforeEach(needsProc);

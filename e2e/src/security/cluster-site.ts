@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool, type Security } from "@acme/comm";
 import { type ClusterDirectory, openClusterDirectory } from "@acme/credentials";
-import { command, type Running, startMs } from "../commands/processes.js";
+import { command, type Running, startMs } from "../cluster-processes/processes.js";
 
 export interface Port {
   readonly what: string;

@@ -11,7 +11,7 @@ import {
 } from "@acme/credentials";
 import { execa } from "execa";
 import { describe, expect, it } from "vitest";
-import { command, TestFolder } from "../commands/processes.js";
+import { command, TestFolder } from "../cluster-processes/processes.js";
 import { expectFasterInSoak, firstInCi, itInSoak } from "../soak-mode.js";
 import { ClusterSite } from "./cluster-site.js";
 

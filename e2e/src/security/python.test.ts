@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { TestFolder } from "../commands/processes.js";
+import { TestFolder } from "../cluster-processes/processes.js";
 import { pythonFor } from "../python/site.js";
 import { expectFasterInSoak } from "../soak-mode.js";
 import { ClusterSite } from "./cluster-site.js";

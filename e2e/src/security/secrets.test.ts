@@ -4,7 +4,7 @@
 import { inspect } from "node:util";
 import { Client, LocalCluster } from "@acme/client";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
-import { processesWith } from "../commands/processes.js";
+import { processesWith } from "../cluster-processes/processes.js";
 import { needsProc } from "../skip-with-reason.js";
 import { ClusterSite } from "./cluster-site.js";
 import { approaches, intrude } from "./intruder.js";

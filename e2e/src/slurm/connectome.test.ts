@@ -10,7 +10,7 @@ import {
   isNetworkFailure,
   packAll,
   publishablePackages,
-} from "../pack/tarballs.js";
+} from "../packaging/tarballs.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { queued } from "./user-program.js";

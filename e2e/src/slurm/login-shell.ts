@@ -4,8 +4,8 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect } from "vitest";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { program } from "../harness/acme-command.js";
-import { repositoryRoot } from "../tidy/repository.js";
 import type { SlurmFarm } from "./farm.js";
 
 export interface ShellOutcome {

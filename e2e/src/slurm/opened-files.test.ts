@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { SLURMCluster } from "@acme/jobqueue";
 import { execa } from "execa";
 import { afterEach, expect, it, vi } from "vitest";
-import { openedFiles, writeTracer } from "../queues/opened-files.js";
+import { openedFiles, writeTracer } from "../batch-systems/opened-files.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { skipWithReason } from "../skip-with-reason.js";
-import { repositoryRoot } from "../tidy/repository.js";
 import { slurmFarm } from "./farm.js";
 
 const mostFiles = 50;

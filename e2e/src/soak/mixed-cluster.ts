@@ -3,7 +3,13 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { accessByFile } from "@acme/credentials";
-import { childrenOf, command, contactIn, type Running, startMs } from "../commands/processes.js";
+import {
+  childrenOf,
+  command,
+  contactIn,
+  type Running,
+  startMs,
+} from "../cluster-processes/processes.js";
 
 /**
  * Shared buffers are only collected above half of the memory limit: with a large limit a worker would

@@ -1,8 +1,8 @@
 // Clusters on batch systems other than SLURM: a real Grid Engine, and the commands of PBS in front of
 // SLURM. Each lives its whole life several times; where a system cannot be had, that is noted.
-import { endGrid, startGrid } from "../queues/grid.js";
-import { liveOnQueue, mapTasks, type QueueUnderTest } from "../queues/scenario.js";
-import { gridEngine, slurmQsub } from "../queues/systems.js";
+import { endGrid, startGrid } from "../batch-systems/grid.js";
+import { liveOnQueue, mapTasks, type QueueUnderTest } from "../batch-systems/scenario.js";
+import { gridEngine, slurmQsub } from "../batch-systems/systems.js";
 import { endFarm, isFarmUp, slurmFarm } from "../slurm/farm.js";
 import type { Findings } from "./findings.js";
 

@@ -13,7 +13,7 @@ import {
   type Running,
   startMs,
   TestFolder,
-} from "../commands/processes.js";
+} from "../cluster-processes/processes.js";
 import { residentBytes } from "../memory/real-memory.js";
 import type { Findings, SoakOptions } from "./findings.js";
 import { growthPerMinute, lowestPerMinute, type Point } from "./slope.js";

@@ -10,7 +10,7 @@ import * as h5wasm from "h5wasm/node";
 import { expect } from "vitest";
 // @ts-expect-error: examples are written without types
 import { pmcAbc } from "../../../examples/abc/pmc-abc.mjs";
-import { command } from "../commands/processes.js";
+import { command } from "../cluster-processes/processes.js";
 import { expectNothingLeft, kill, processesWith, type SparkPlace, sparkMs } from "./place.js";
 
 type Use = (cluster: SparkCluster, client: Client) => Promise<void>;

@@ -15,7 +15,7 @@ import {
 } from "node:fs";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { repositoryRoot } from "../tidy/repository.js";
+import { repositoryRoot } from "../code-rules/repository.js";
 import { type AwsMock, startAwsMock } from "./aws-mock.js";
 import { addUser } from "./user.js";
 

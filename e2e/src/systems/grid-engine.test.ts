@@ -2,9 +2,9 @@
 // they have ended, whatever ended them.
 import { Client } from "@acme/client";
 import { afterAll, afterEach, beforeEach, expect, it, vi } from "vitest";
-import { endGrid, startGrid } from "../queues/grid.js";
-import { liveOnQueue, type QueueUnderTest, rightLife } from "../queues/scenario.js";
-import { gridEngine } from "../queues/systems.js";
+import { endGrid, startGrid } from "../batch-systems/grid.js";
+import { liveOnQueue, type QueueUnderTest, rightLife } from "../batch-systems/scenario.js";
+import { gridEngine } from "../batch-systems/systems.js";
 
 let queue: QueueUnderTest;
 

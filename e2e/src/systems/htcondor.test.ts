@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { execa } from "execa";
 import { beforeAll, expect, it, vi } from "vitest";
-import { htcondor } from "../queues/systems.js";
+import { htcondor } from "../batch-systems/systems.js";
 import { becomeUser } from "./user.js";
 import { areOver, itHasUsualLife, jobsAround } from "./usual-cases.js";
 

@@ -2,7 +2,7 @@
 // a sshd of its own.
 import { execa } from "execa";
 import { beforeAll, expect, it } from "vitest";
-import { oar } from "../queues/systems.js";
+import { oar } from "../batch-systems/systems.js";
 import { becomeUser } from "./user.js";
 import { areOver, itHasUsualLife, jobsAround } from "./usual-cases.js";
 

@@ -3,13 +3,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "vitest";
+import { repositoryRoot } from "../code-rules/repository.js";
 import {
   install,
   interpreterOfRelease,
   newestMinorVersion,
 } from "../harness/python-environments.js";
 import { expectFrontTests } from "../python/front-tests.js";
-import { repositoryRoot } from "../tidy/repository.js";
 
 const timeout = 1_800_000;
 const oldest = 10;

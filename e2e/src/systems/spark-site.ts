@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { vi } from "vitest";
-import { command } from "../commands/processes.js";
+import { command } from "../cluster-processes/processes.js";
 import { type DaemonOptions, startDaemon } from "../harness/spark-daemon.js";
 import { quickJava, type SparkPlace } from "../spark/place.js";
 

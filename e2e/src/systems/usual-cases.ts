@@ -14,7 +14,7 @@ import {
   type QueueUnderTest,
   resizeOnQueue,
   rightLife,
-} from "../queues/scenario.js";
+} from "../batch-systems/scenario.js";
 
 const program = fileURLToPath(new URL("./fixtures/leaves-cluster.mjs", import.meta.url));
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { command } from "../commands/processes.js";
+import { command } from "../cluster-processes/processes.js";
 import { expectNothingLeft, sparkMs } from "../spark/place.js";
 import { itHoldsOnSpark } from "./spark-cases.js";
 import { containerOutput, startYarn } from "./spark-site.js";

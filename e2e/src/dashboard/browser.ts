@@ -1,0 +1,41 @@
+// A real browser for tests of the dashboard: opens a link as people do, reads what they see, and keeps what
+// the browser complains of.
+import { type Browser, chromium, type Page } from "playwright-core";
+import { toolPath } from "../harness/debian-tool.js";
+import type { SkippableContext } from "../skip-with-reason.js";
+
+export class TestBrowser implements AsyncDisposable {
+  /** Errors and warnings of pages, such as what the content security policy refuses. */
+  readonly complaints: string[] = [];
+  readonly #browser: Browser;
+
+  private constructor(browser: Browser) {
+    this.#browser = browser;
+  }
+
+  /** The test ends as skipped where no browser can be installed. */
+  static async start(context: SkippableContext): Promise<TestBrowser> {
+    const executablePath = await toolPath(context, "chromium", "chromium");
+    return new TestBrowser(await chromium.launch({ executablePath, args: ["--no-sandbox"] }));
+  }
+
+  async open(link: string): Promise<Page> {
+    const page = await this.#browser.newPage({ viewport: { width: 1360, height: 1000 } });
+    page.on("console", (message) => {
+      if (/error|warning/.test(message.type())) this.complaints.push(message.text());
+    });
+    page.on("pageerror", (error) => this.complaints.push(String(error.stack)));
+    await page.goto(link);
+    return page;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#browser.close();
+  }
+}
+
+/** What people see, without line breaks. */
+export async function textOf(page: Page, selector = "body"): Promise<string> {
+  const text = await page.locator(selector).first().innerText();
+  return text.replace(/\s+/g, " ");
+}

@@ -1,0 +1,56 @@
+// Where the pages of the project point to is there: files, headings, and the functions on the way that
+// docs/internals/journey.md follows.
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect, it } from "vitest";
+import { listPaths, readSource, repositoryRoot } from "../code-rules/repository.js";
+import { anchorsFor } from "../reference/markdown.js";
+
+const pages = listPaths().filter((path) => path.endsWith(".md"));
+
+const withoutCode = (text: string): string => text.replace(/^```[\s\S]*?^```$/gm, "");
+
+/** As GitHub names them. */
+function anchorsOf(text: string): string[] {
+  const headings = withoutCode(text).matchAll(/^#+ (.+)$/gm);
+  return anchorsFor(Array.from(headings, ([, heading = ""]) => heading));
+}
+
+/** The API reference has a thousand links to itself. */
+const anchors = new Map<string, readonly string[]>();
+
+function hasAnchor(path: string, anchor: string): boolean {
+  if (!anchors.has(path)) anchors.set(path, anchorsOf(readSource(path).text));
+  return anchors.get(path)?.includes(anchor) === true;
+}
+
+function deadLinks(path: string): string[] {
+  const text = withoutCode(readSource(path).text);
+  const links = text.matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]+))?\)/g);
+  return Array.from(links).flatMap(([link, file = "", anchor]) => {
+    const target = file === "" ? path : join(dirname(path), file);
+    if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`];
+    const isThere = anchor === undefined || hasAnchor(target, anchor);
+    return isThere ? [] : [`${path}: ${link}`];
+  });
+}
+
+it("finds headings, and links to nowhere", () => {
+  expect(anchorsOf("# A `b`: c\n```sh\n# no\n```\n## d\n## D")).toEqual(["a-b-c", "d", "d-1"]);
+  expect(pages.length).toBeGreaterThan(10);
+});
+
+it("links lead somewhere", () => {
+  expect(pages.flatMap(deadLinks)).toEqual([]);
+});
+
+it("the journey finds each function in the file that it names", () => {
+  const { text } = readSource("docs/internals/journey.md");
+  const steps = Array.from(text.matchAll(/^\| \[.+?\]\(\.\.\/\.\.\/(\S+)\) +\| `([#\w]+)`/gm));
+  const lost = steps.filter(
+    ([, file = "", name = ""]) =>
+      !new RegExp(`(?<![\\w.#])${name}\\b ?[(<=]`).test(readSource(file).text),
+  );
+  expect(steps.length).toBeGreaterThan(20);
+  expect(lost.map(([row]) => row)).toEqual([]);
+});
