@@ -8,5 +8,6 @@ import { headlineFiles } from "./headlines.js";
 it("the README, the page and its chart have the figures of the record", () => {
   const files = headlineFiles();
   expect(files.get("README.md")).toMatch(/^\| SLURM: .* s .*\d×/m);
+  expect(files.get("README.md")).toMatch(/^\| scheduler overhead: .* tasks\/s .*\d×/m);
   for (const [path, text] of files) expect(readFileSync(join(repository, path), "utf8")).toBe(text);
 });

@@ -1,27 +1,22 @@
-// The figures that people read first: the tables and the chart of docs/benchmarks.md, and the table of
-// the README, taken from one run in e2e/results/bench.md. The page's other sections, and the README's
-// rows on everyday maps, have runs of their own. Measures nothing.
+// The figures that people read first. The tables and the chart at the top of docs/benchmarks.md are from
+// one run in e2e/results/bench.md, and the page's other sections have runs of their own. The README's
+// table repeats one row of that page for each kind of use. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { repository } from "#e2e/harness/circumstances.js";
+import { factIn, repository } from "#e2e/harness/circumstances.js";
 import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
 import { type Bar, ratioChart } from "./chart.js";
-import { joblibSuite } from "./joblib-section.js";
+import { gridSearchFigures, joblibSuite } from "./joblib-section.js";
 import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
-import { sectionOf } from "./own-suite.js";
+import { type Sections, sectionOf } from "./own-suite.js";
 import { sbatchSuite } from "./sbatch-section.js";
-import { everydayHeadlines, everydaySuite, storageSuite } from "./storage-section.js";
+import { everydaySuite, storageSuite } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
-type Peer = readonly [system: string, label: string];
-type Headline = readonly [
-  what: string,
-  workload: string,
-  figure: string,
-  peer: Peer,
-  inReadme?: true,
-];
+/** `itsFigure` is given if the peer's figure has another name than acme's. */
+type Peer = readonly [system: string, label: string, itsFigure?: string];
+type Headline = readonly [what: string, workload: string, figure: string, peer: Peer];
 
 const acme: Peer = ["dask", "ACME"];
 const dask: Peer = ["dask", "Dask"];
@@ -31,14 +26,14 @@ const [time, completion] = ["time (s)", "time to completion (s)"];
 const allocated = "allocated over useful (core-seconds per core-second)";
 
 const jobs: readonly Headline[] = [
-  ["SLURM: 200 calls of 2 s", "allocation-short", completion, array, true],
+  ["SLURM: 200 calls of 2 s", "allocation-short", completion, array],
   ["SLURM: 200 calls of 2 s", "allocation-short", completion, jobqueue],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, array],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, jobqueue],
-  ["JavaScript function, 30 results of 50 MB", "results-50mb", time, acme, true],
+  ["JavaScript function, 30 results of 50 MB", "results-50mb", time, acme],
   ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)", acme],
-  ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"], true],
-  ["Dask program: a pipeline", "python-pipeline", time, dask, true],
+  ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"]],
+  ["Dask program: a pipeline", "python-pipeline", time, dask],
   ["Dask program: the client's own data", "python-inputs", time, dask],
 ];
 
@@ -62,6 +57,27 @@ const overheads: readonly Headline[] = [
   ["memory of an idle worker", "idle", "worker (MB)", dask],
 ];
 
+const kindsOfUse: readonly Headline[] = [
+  [
+    "Python: a later map of 8 trivial calls",
+    "small-maps",
+    "later map (s)",
+    ["joblib", "joblib with `Memory`"],
+  ],
+  ["Python: 500 tiny results, from the shell", "storage-tiny", "from the shell (s)", acme],
+  ["Python: 30 results of 50 MB", "storage-50mb", "Python (s)", ["dask", "ACME", "returned (s)"]],
+  [
+    "scikit-learn: a search of 100 fits",
+    "grid-search",
+    gridSearchFigures.search,
+    ["joblib", "joblib"],
+  ],
+  ["SLURM: 200 calls of 2 s", "allocation-short", completion, array],
+  ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"]],
+  ["Dask program: a pipeline", "python-pipeline", time, dask],
+  ["scheduler overhead: 10,000 empty tasks", "map-10k", "rate (tasks/s)", dask],
+];
+
 /** The workloads of the suite `headlines`. */
 export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
@@ -83,11 +99,11 @@ interface Row extends Bar {
 }
 
 /** @throws Error if the record lacks a figure */
-function rowsOf(sections: ReadonlyMap<string, string>, headlines: readonly Headline[]): Row[] {
-  return headlines.map(([what, workload, figure, [system, peer]]) => {
+function rowsOf(sections: Sections, headlines: readonly Headline[]): Row[] {
+  return headlines.map(([what, workload, figure, [system, peer, itsFigure = figure]]) => {
     const text = sections.get(workload) ?? "";
-    const [ours, theirs] = [medianIn(text, figure, "acme"), medianIn(text, figure, system)];
-    if (!ours || !theirs) throw new Error(`${workload} has no figure "${figure}" of ${system}`);
+    const [ours, theirs] = [medianIn(text, figure, "acme"), medianIn(text, itsFigure, system)];
+    if (!ours || !theirs) throw new Error(`${workload} has no figure "${itsFigure}" of ${system}`);
     const unit = figure === allocated ? "" : ` ${unitOf(figure)}`;
     const ratio = timesBetter(figure, ours, theirs);
     const cells = [what, format(ours) + unit, peer, format(theirs) + unit, `${ratio.toFixed(2)}×`];
@@ -95,11 +111,23 @@ function rowsOf(sections: ReadonlyMap<string, string>, headlines: readonly Headl
   });
 }
 
-const tableOf = (rows: readonly Pick<Row, "cells">[]): string =>
+const tableOf = (rows: readonly Row[]): string =>
   alignedTable([
     ["job", "acme", "beside", "its figure", "ratio"],
     ...rows.map(({ cells }) => cells),
   ]);
+
+function readmeParagraphs(): string[] {
+  const sections = new Map(
+    recordedSuites.flatMap(({ record, workloads }) =>
+      [...readSections(summaryPath(record))].filter(([workload]) => workloads.includes(workload)),
+    ),
+  );
+  const machines = new Set(
+    kindsOfUse.flatMap(([, workload]) => factIn(sections.get(workload) ?? "", "machine")),
+  );
+  return [tableOf(rowsOf(sections, kindsOfUse)), `Measured on ${[...machines].join(" and on ")}.`];
+}
 
 /** Each file that has such figures, by its path in the repository, as it should be. */
 export function headlineFiles(): Map<string, string> {
@@ -117,22 +145,13 @@ export function headlineFiles(): Map<string, string> {
     "## Scheduler overhead",
     tableOf(rowsOf(sections, overheads)),
   ];
-  const everyday = readSections(summaryPath("bench-everyday"));
-  const other = originOf(everyday, "everyday", everydaySuite.workloads).machine || machine;
-  const readme = [
-    tableOf([
-      ...everydayHeadlines(everyday).map((cells) => ({ cells })),
-      ...ofJobs.filter((_, at) => jobs[at]?.[4]),
-    ]),
-    `Measured on ${other === machine ? machine : `${other} (Python rows) and ${machine}`}.`,
-  ];
   const parts: Record<string, string[]> = { headlines: page };
   for (const suite of ownSuites) {
     parts[suite.name] = sectionOf(suite, readSections(summaryPath(`bench-${suite.name}`)));
   }
   return new Map([
     ["docs/benchmarks.md", withParts("docs/benchmarks.md", parts)],
-    ["README.md", withParts("README.md", { headlines: readme })],
+    ["README.md", withParts("README.md", { headlines: readmeParagraphs() })],
     ["docs/images/benchmarks.svg", ratioChart(ofJobs)],
   ]);
 }
