@@ -16,7 +16,7 @@ function anchorsOf(text: string): string[] {
   return anchorsFor(Array.from(headings, ([, heading = ""]) => heading));
 }
 
-/** The API reference has a thousand links to itself. */
+/** Cached, because the API reference has a thousand links to a few pages. */
 const anchors = new Map<string, readonly string[]>();
 
 function hasAnchor(path: string, anchor: string): boolean {

@@ -1,6 +1,6 @@
-// Writes one export of the API page from TypeDoc's model: description, signatures, members, examples.
+// Writes one export of the API reference from TypeDoc's model: description, signatures, members, examples.
 // Not with typedoc-plugin-markdown: it gives the parameters and the result of each method headings of
-// their own, and one page with some hundred exports has to be more compact than that.
+// their own, and a page with dozens of exports has to be more compact than that.
 import {
   type Comment,
   type CommentDisplayPart,
@@ -14,10 +14,8 @@ import {
 import { code, fenced, prose, table } from "./markdown.js";
 
 export interface Context {
-  /** The anchor of each export on the page. */
-  readonly anchors: ReadonlyMap<string, string>;
-  /** The page of these anchors; empty on that page itself. */
-  readonly page: string;
+  /** The link to each export, relative to the page that is being written. */
+  readonly links: ReadonlyMap<string, string>;
   /** Collects the names that lack a description. */
   readonly undescribed: string[];
 }
@@ -32,7 +30,7 @@ export function isErrorClass({ kind, name, extendedTypes = [] }: Declaration): b
 }
 
 export function entryBlocks(entry: Declaration, context: Context): string[] {
-  const heading = `### ${headingOf(entry)}`;
+  const heading = `## ${headingOf(entry)}`;
   if (entry.kind === Kind.Function) return [heading, ...callable(entry, entry.name, context)];
   if (summaryOf(entry.comment, context) === "") context.undescribed.push(entry.name);
   const members = membersOf(entry, context);
@@ -50,10 +48,10 @@ export function entryBlocks(entry: Declaration, context: Context): string[] {
   ];
 }
 
-/** Its own members, and those that it inherits from something that is not on the page. */
-function membersOf(entry: Declaration, { anchors }: Context): Declaration[] {
+/** Its own members, and those that it inherits from something that is not exported. */
+function membersOf(entry: Declaration, { links }: Context): Declaration[] {
   const parents = (entry.extendedTypes ?? []).flatMap((type) =>
-    type.type === "reference" && anchors.has(type.name) ? (type.reflection ?? []) : [],
+    type.type === "reference" && links.has(type.name) ? (type.reflection ?? []) : [],
   ) as Declaration[];
   const ofParents = new Set(parents.flatMap((one) => one.children ?? []).map(({ name }) => name));
   const isError = isErrorClass(entry);
@@ -84,7 +82,7 @@ function declarationOf(entry: Declaration, context: Context): string {
   if (entry.kind === Kind.Variable) return fenced("ts", `const ${name}: ${entry.type}`);
   if (entry.type !== undefined) return fenced("ts", `type ${name} = ${entry.type}`);
   const parents = (entry.extendedTypes ?? []).flatMap((type) =>
-    type.type === "reference" && context.anchors.has(type.name) ? linkTo(type.name, context) : [],
+    type.type === "reference" && context.links.has(type.name) ? linkTo(type.name, context) : [],
   );
   const kind = `${entry.kind === Kind.Class ? "Class" : "Interface"} ${code(name)}`;
   const literal = entry.children?.find((member) => member.name === "code")?.type;
@@ -127,7 +125,7 @@ function methodBlocks(owner: Declaration, method: Declaration, context: Context)
     ? `new ${owner.name}`
     : `${method.flags.isStatic ? "static " : ""}${own}`;
   const title = isConstructor ? name : `${owner.name}${own.startsWith("[") ? "" : "."}${own}`;
-  return [`#### ${code(`${title}()`)}`, ...callable(method, name, context, title)];
+  return [`### ${code(`${title}()`)}`, ...callable(method, name, context, title)];
 }
 
 /** Overloads without a comment of their own stand with the one before them. */
@@ -202,7 +200,7 @@ function notesOf(comment: Comment | undefined, context: Context): string[] {
   const tags = (comment?.blockTags ?? []).filter(({ tag }) => tag !== "@example");
   return tags.map(({ tag, content }) => {
     const text = textOf(content, context).replace(/`[^`]*`|\b[A-Z]\w+Error\b/g, (word) =>
-      context.anchors.has(word) ? linkTo(word, context) : word,
+      context.links.has(word) ? linkTo(word, context) : word,
     );
     return `**${tag.charAt(1).toUpperCase()}${tag.slice(2)}** ${text}`;
   });
@@ -224,7 +222,7 @@ function textOf(parts: readonly CommentDisplayPart[], context: Context): string 
 }
 
 /** Plain code if the name is no export. */
-export function linkTo(name: string, { anchors, page }: Context, text = name): string {
-  const anchor = anchors.get(name);
-  return anchor === undefined ? code(text) : `[${code(text)}](${page}#${anchor})`;
+export function linkTo(name: string, { links }: Context, text = name): string {
+  const link = links.get(name);
+  return link === undefined ? code(text) : `[${code(text)}](${link})`;
 }

@@ -1,40 +1,61 @@
-// Sorts the exports into the topics of the API page, by the file that declares them.
+// Sorts the exports into the topics of the API reference, by the file that declares them.
 // A new export lands beside its neighbours; one from a new place is reported until it is entered here.
 
-/** In the order of the page. The first pattern that matches `package/path below src` counts. */
-const topics: readonly (readonly [title: string, files: RegExp])[] = [
-  [
-    "Parallel maps",
-    /^client\/(parallel-map\/(?!status|detached|control|results-page)|provide-options)/,
-  ],
-  [
-    "Run folders and results",
-    /^(client\/parallel-map\/(status\/describe-run|control\/upkeep)|(runs|hdf5|tables)\/)/,
-  ],
-  ["Detached runs", /^client\/parallel-map\/(detached|status|control|results-page)\//],
-  ["External programs", /^(client|calls)\/command\//],
-  ["Python functions and values", /^(client\/python|python)\//],
-  ["Inside a task", /^(calls\/task-context|client\/in-task)/],
-  [
-    "Client and futures",
-    /^(client\/(client|future|gather|wait|scatter|target|task-options|inspection|core|shell)|comm|runtime)/,
-  ],
-  ["Task graphs", /^client\/(delayed|graph)/],
-  ["Locks, queues and shared variables", /^client\/shared\//],
-  ["Sending functions to workers", /^serialize\//],
-  ["Local clusters and the current client", /^(cluster\/|client\/(current-client|cluster-prov))/],
-  ["Batch systems", /^jobqueue\/(?!spark)/],
-  ["Spark", /^jobqueue\/spark\//],
-  ["MPI", /^mpi\//],
-  ["Backends", /^backend\//],
-  ["Errors", /^protocol\/errors/],
+export interface Topic {
+  /** The file name of its page, without the extension. */
+  readonly name: string;
+  readonly title: string;
+  /** Matches `package/path below src`. */
+  readonly files: RegExp;
+}
+
+/** In the order of the index. A file belongs to the first topic that matches it. */
+export const topics: readonly Topic[] = [
+  {
+    name: "maps",
+    title: "Parallel maps",
+    files: /^client\/(parallel-map\/(?!status|detached|control|results-page)|provide-options)/,
+  },
+  {
+    name: "results",
+    title: "Run folders and results",
+    files: /^(client\/parallel-map\/(status\/describe-run|control\/upkeep)|(runs|hdf5|tables)\/)/,
+  },
+  {
+    name: "detached-runs",
+    title: "Detached runs",
+    files: /^client\/parallel-map\/(detached|status|control|results-page)\//,
+  },
+  { name: "programs", title: "External programs", files: /^(client|calls)\/command\// },
+  { name: "python", title: "Python functions and values", files: /^(client\/python|python)\// },
+  {
+    name: "inside-a-task",
+    title: "Inside a task",
+    files: /^(calls\/task-context|client\/in-task)/,
+  },
+  {
+    name: "client",
+    title: "Client and futures",
+    files:
+      /^(client\/(client|future|gather|wait|scatter|target|task-options|inspection|core|shell)|comm|runtime)/,
+  },
+  { name: "task-graphs", title: "Task graphs", files: /^client\/(delayed|graph)/ },
+  { name: "coordination", title: "Locks, queues and shared variables", files: /^client\/shared\// },
+  { name: "functions", title: "Sending functions to workers", files: /^serialize\// },
+  {
+    name: "local-clusters",
+    title: "Local clusters and the current client",
+    files: /^(cluster\/|client\/(current-client|cluster-prov))/,
+  },
+  { name: "batch-systems", title: "Batch systems", files: /^jobqueue\/(?!spark)/ },
+  { name: "spark", title: "Spark", files: /^jobqueue\/spark\// },
+  { name: "mpi", title: "MPI", files: /^mpi\// },
+  { name: "backends", title: "Backends", files: /^backend\// },
+  { name: "errors", title: "Errors", files: /^protocol\/errors/ },
 ];
 
-export const topicTitles: readonly string[] = topics.map(([title]) => title);
-
 /** @param path - of the declaring file, from the root */
-export function topicOf(path: string, isError: boolean): string | undefined {
-  if (isError) return "Errors";
+export function topicOf(path: string, isError: boolean): Topic | undefined {
   const short = path.replace(/^packages\/([^/]+)\/src\//, "$1/");
-  return topics.find(([, files]) => files.test(short))?.[0];
+  return topics.find(({ name, files }) => (isError ? name === "errors" : files.test(short)));
 }

@@ -2,30 +2,37 @@
 // test of whether they are up to date share it.
 
 import type { DeclarationReflection } from "typedoc";
-import { fromRoot } from "../code-rules/repository.js";
+import { fromRoot, listPaths, readSource } from "../code-rules/repository.js";
 import type { Api } from "./api-model.js";
-import { apiPage, contextOf } from "./api-page.js";
+import { apiPages, contextOf } from "./api-pages.js";
 import { commandsPage } from "./commands-page.js";
 import { configurationPage } from "./configuration-page.js";
 import { errorsPage } from "./errors-page.js";
 import { mapOptionsPage, pythonKeywords } from "./map-options-page.js";
-import type { Page } from "./markdown.js";
+import { generatedMark, type Page } from "./markdown.js";
 import { productSources } from "./product-source.js";
 
 export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page>> {
   const commands = await commandsPage();
   const sources = productSources();
-  const context = contextOf(api, "api.md");
+  const configuration = "docs/reference/configuration.md";
+  const errors = "docs/reference/errors.md";
   const isExported = (name: string, path: string) => {
     const entry = api.project.getChildByName([name]) as DeclarationReflection | undefined;
     return entry?.sources?.some(({ fullFileName }) => fromRoot(fullFileName) === path) ?? false;
   };
   return new Map([
-    ["docs/reference/api.md", apiPage(api)],
+    ...apiPages(api),
     ["docs/reference/commands.md", commands],
-    ["docs/reference/configuration.md", configurationPage(sources, api, context)],
-    ["docs/reference/errors.md", errorsPage(sources, context, isExported)],
+    [configuration, configurationPage(sources, api, contextOf(api, configuration))],
+    [errors, errorsPage(sources, contextOf(api, errors), isExported)],
     ["docs/reference/map-options.md", mapOptionsPage()],
     ["python/src/acme_js/_keywords.py", pythonKeywords()],
   ]);
 }
+
+/** The files that were generated once but are not among `pages`, such as that of a renamed topic. */
+export const obsoletePages = (pages: ReadonlyMap<string, Page>): string[] =>
+  listPaths("docs/reference").filter(
+    (path) => !pages.has(path) && readSource(path).text.startsWith(generatedMark),
+  );

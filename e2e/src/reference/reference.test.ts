@@ -3,11 +3,11 @@ import { beforeAll, expect, it } from "vitest";
 import { expectNone } from "../code-rules/offences.js";
 import { readSource, type SourceFile } from "../code-rules/repository.js";
 import { type Api, readApi } from "./api-model.js";
-import { apiPage, contextOf } from "./api-page.js";
+import { apiPages, contextOf } from "./api-pages.js";
 import { configurationPage } from "./configuration-page.js";
 import { errorsPage } from "./errors-page.js";
 import type { Page } from "./markdown.js";
-import { referencePages } from "./pages.js";
+import { obsoletePages, referencePages } from "./pages.js";
 import { productSources } from "./product-source.js";
 
 let api: Api;
@@ -21,9 +21,15 @@ beforeAll(async () => {
 it("the pages are up to date", () => {
   const outdated = [...pages].filter(([path, { text }]) => readSource(path).text !== text);
   expectNone(
-    outdated.map(([path]) => path),
+    [...outdated.map(([path]) => path), ...obsoletePages(pages)],
     "These pages are outdated. Run `pnpm docs:reference`:",
   );
+});
+
+it("finds a page that is no longer generated", () => {
+  const fewer = new Map(pages);
+  fewer.delete("docs/reference/api/spark.md");
+  expect(obsoletePages(fewer)).toEqual(["docs/reference/api/spark.md"]);
 });
 
 it("every export, member, command, setting and error code has a description", () => {
@@ -32,10 +38,12 @@ it("every export, member, command, setting and error code has a description", ()
 });
 
 it.for([
-  ["api", ["### asCompleted()", "#### `Client.submit()`", "| `walltime?` |"]],
+  ["api/README", ["| [Parallel maps](maps.md) | [`ParallelMap`](maps.md#parallelmap), "]],
+  ["api/client", ["## asCompleted()", "### `Client.submit()`", "](#future)", "](errors.md#"]],
+  ["api/batch-systems", ["| `walltime?` |"]],
   ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor"]],
   ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
-  ["errors", ["| `MAP_FAILED` | [`MapError`](api.md#maperror) |", "| `MODULE_MISMATCH` |"]],
+  ["errors", ["| `MAP_FAILED` | [`MapError`](api/errors.md#maperror) |", "| `MODULE_MISMATCH` |"]],
 ] as const)("%s.md has what is known to be there", ([name, parts]) => {
   const text = pages.get(`docs/reference/${name}.md`)?.text ?? "";
   expect(parts.filter((part) => !text.includes(part))).toEqual([]);
@@ -67,6 +75,7 @@ it("reports an export and a member without a comment", ({ onTestFinished }) => {
     const { comment } = reflection;
     onTestFinished(() => void Object.assign(reflection, { comment }));
     delete reflection.comment;
-    expect(apiPage(api).problems).toContain(`${name} has no description`);
+    const problems = apiPages(api).flatMap(([, page]) => page.problems);
+    expect(problems).toContain(`${name} has no description`);
   }
 });

@@ -1,0 +1,96 @@
+// docs/reference/api: an index of the exports of @acme/acme, and a page for each topic.
+// How a single export is written is the job of api-entry.ts.
+import { posix } from "node:path";
+import { type DeclarationReflection as Declaration, ReflectionKind as Kind } from "typedoc";
+import { fromRoot } from "../code-rules/repository.js";
+import { type Context, entryBlocks, headingOf, isErrorClass, linkTo } from "./api-entry.js";
+import type { Api } from "./api-model.js";
+import { type Topic, topicOf, topics } from "./api-topics.js";
+import { anchorsFor, code, type Page, pageText, prose, table } from "./markdown.js";
+
+const source = "the TSDoc comments in packages/*/src";
+const indexPath = "docs/reference/api/README.md";
+const introduction = `Everything that \`@acme/acme\` exports. The examples are excerpts and leave out their imports:
+\`import { ParallelMap } from "@acme/acme"\`. See also [commands](../commands.md),
+[configuration](../configuration.md) and [error codes](../errors.md).`;
+
+const pathOf = ({ name }: Topic): string => `docs/reference/api/${name}.md`;
+
+const topicOfEntry = (entry: Declaration): Topic | undefined =>
+  topicOf(fromRoot(entry.sources?.[0]?.fullFileName ?? ""), isErrorClass(entry));
+
+const isValue = ({ kind }: Declaration): boolean =>
+  kind === Kind.Class || kind === Kind.Function || kind === Kind.Variable;
+
+/** What users look for first in a topic. */
+const leading = ["ParallelMap", "Client", "Future", "LocalCluster", "SLURMCluster", "AcmeError"];
+
+function rank(entry: Declaration): number {
+  if (leading.includes(entry.name)) return leading.indexOf(entry.name) - leading.length;
+  if (entry.kind === Kind.Function) return 0;
+  return isValue(entry) ? 1 : 2;
+}
+
+/** The exports of a topic in the order of its page, or those that have no topic. */
+function entriesOf({ project, deprecated }: Api, topic: Topic | undefined): Declaration[] {
+  return (project.children ?? [])
+    .filter((entry) => !deprecated.has(entry.name) && topicOfEntry(entry) === topic)
+    .sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name, "en"));
+}
+
+/** For writing links to exports. @param from - the page that has the links, from the root */
+export function contextOf(api: Api, from: string): Context {
+  const links = topics.flatMap((topic) => {
+    const entries = entriesOf(api, topic);
+    const [, ...anchors] = anchorsFor([topic.title, ...entries.map(headingOf)]);
+    const file = pathOf(topic) === from ? "" : posix.relative(posix.dirname(from), pathOf(topic));
+    return entries.map(({ name }, at) => [name, `${file}#${anchors[at]}`] as const);
+  });
+  return { links: new Map(links), undescribed: [] };
+}
+
+/** The index and the topics, by their path from the root. */
+export const apiPages = (api: Api): [string, Page][] => [
+  [indexPath, indexPage(api)],
+  ...topics.map((topic): [string, Page] => [pathOf(topic), topicPage(api, topic)]),
+];
+
+const linkList = (entries: readonly Declaration[], context: Context): string =>
+  entries.map((entry) => linkTo(entry.name, context, headingOf(entry))).join(", ");
+
+function indexPage(api: Api): Page {
+  const context = contextOf(api, indexPath);
+  const isListed = (one: Declaration) => isValue(one) && (!isErrorClass(one) || rank(one) < 0);
+  const rows = topics.map((topic) => [
+    `[${topic.title}](${topic.name}.md)`,
+    linkList(entriesOf(api, topic).filter(isListed), context),
+  ]);
+  const deprecated = [...api.deprecated].map(([name, why]) => [code(name), prose(why)]);
+  const text = pageText(source, [
+    "# JavaScript API",
+    introduction,
+    table(["Topic", "Classes and functions"], rows),
+    "## Deprecated exports",
+    table(["Name", "Note"], deprecated),
+  ]);
+  const found = new Set((api.project.children ?? []).map(({ name }) => name));
+  const lost = api.names.filter((name) => !found.has(name) && !api.deprecated.has(name));
+  const unsorted = entriesOf(api, undefined);
+  const problems = [
+    ...unsorted.map(({ name }) => `${name} has no topic in e2e/src/reference/api-topics.ts`),
+    ...lost.map((name) => `${name} is exported but @internal: mark it as deprecated in the index`),
+  ];
+  return { text, problems };
+}
+
+function topicPage(api: Api, topic: Topic): Page {
+  const context = contextOf(api, pathOf(topic));
+  const entries = entriesOf(api, topic);
+  const text = pageText(source, [
+    `# ${topic.title}`,
+    "Part of the [JavaScript API](README.md). Import these names from `@acme/acme`.",
+    linkList(entries, context),
+    ...entries.flatMap((entry) => entryBlocks(entry, context)),
+  ]);
+  return { text, problems: context.undescribed.map((name) => `${name} has no description`) };
+}
