@@ -11,6 +11,8 @@ import { errorsPage } from "./errors-page.js";
 import { mapOptionsPage, pythonKeywords } from "./map-options-page.js";
 import { generatedMark, type Page } from "./markdown.js";
 import { productSources } from "./product-source.js";
+import { readPythonApi } from "./python-model.js";
+import { pythonPage } from "./python-page.js";
 
 export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page>> {
   const commands = await commandsPage();
@@ -27,6 +29,7 @@ export async function referencePages(api: Api): Promise<ReadonlyMap<string, Page
     [configuration, configurationPage(sources, api, contextOf(api, configuration))],
     [errors, errorsPage(sources, contextOf(api, errors), isExported)],
     ["docs/reference/map-options.md", mapOptionsPage()],
+    ["docs/reference/python-api.md", pythonPage(readPythonApi())],
     ["python/src/acme_js/_keywords.py", pythonKeywords()],
   ]);
 }

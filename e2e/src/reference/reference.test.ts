@@ -9,6 +9,8 @@ import { errorsPage } from "./errors-page.js";
 import type { Page } from "./markdown.js";
 import { obsoletePages, referencePages } from "./pages.js";
 import { productSources } from "./product-source.js";
+import { readPythonApi } from "./python-model.js";
+import { pythonPage } from "./python-page.js";
 
 let api: Api;
 let pages: ReadonlyMap<string, Page>;
@@ -44,6 +46,18 @@ it.for([
   ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor"]],
   ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
   ["errors", ["| `MAP_FAILED` | [`MapError`](api/errors.md#maperror) |", "| `MODULE_MISMATCH` |"]],
+  [
+    "python-api",
+    [
+      "ParallelMap(func: Callable[..., Any], /, *args: Any, **keywords: Any)",
+      "Run.resume(*, detach: bool = False, **options: Any) -> Run",
+      "| `failed` | `list[int]` |",
+      "| [`MapError`](#maperror) | If calls have failed.",
+      "```pycon\n>>> pmap.debug(5)\n```",
+      "[`Run.table()`](#runtable)",
+      "## acme_abcpy",
+    ],
+  ],
 ] as const)("%s.md has what is known to be there", ([name, parts]) => {
   const text = pages.get(`docs/reference/${name}.md`)?.text ?? "";
   expect(parts.filter((part) => !text.includes(part))).toEqual([]);
@@ -78,4 +92,19 @@ it("reports an export and a member without a comment", ({ onTestFinished }) => {
     const problems = apiPages(api).flatMap(([, page]) => page.problems);
     expect(problems).toContain(`${name} has no description`);
   }
+});
+
+it("reports a Python name without a docstring, and one from a new module", () => {
+  const modules = readPythonApi().map((module) => ({
+    ...module,
+    entries: module.entries.map((entry) => ({
+      ...entry,
+      ...(entry.name === "grid" && { doc: "" }),
+      ...(entry.name === "each" && { module: "acme_js._new" }),
+    })),
+  }));
+  expect(pythonPage(modules).problems).toEqual([
+    "acme_js._arguments: grid has no docstring",
+    expect.stringContaining("each has no topic"),
+  ]);
 });

@@ -19,7 +19,11 @@ OLDEST_DASK = (2025, 4)
 
 
 class SchedulerError(RuntimeError):
-    """The scheduler cannot be started; ``code`` says why."""
+    """The scheduler cannot be started."""
+
+    code: ErrorCode
+    """``NODE_MISSING``, ``NODE_TOO_OLD``, ``DASK_TOO_OLD``, ``SCHEDULER_MISSING`` or
+    ``SCHEDULER_START``."""
 
     def __init__(self, message: str, code: ErrorCode = "SCHEDULER_START") -> None:
         super().__init__(message)

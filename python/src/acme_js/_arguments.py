@@ -54,8 +54,11 @@ def shared(value: Any) -> Column:
 def each(values: Iterable[Any]) -> Column | Columns:
     """Gives each call one of the values, as in ``ParallelMap(f, each(matrix), weights)``.
 
-    A data frame gives each call one row, whose columns are the arguments of the same names. The
-    index of a frame or series is shown in the table, but is not passed to the function.
+    The iterable is read at once. Arguments without a marker then go whole to every call.
+
+    A data frame gives each call one row, whose columns are the arguments of the same names. If no
+    column is a parameter, or if the frame is given by keyword, the row is one ``dict``. The index
+    of a frame or series is shown in the table, but is not passed to the function.
     """
     if is_a(values, "pandas", "Series"):
         return Column(list(values), index=_index_levels(values))
@@ -87,7 +90,14 @@ def _index_levels(data: Any) -> list[IndexLevel]:
 
 
 def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
-    """One call per combination, as in ``grid(rate=[0.1, 1], depth=[2, 4])`` or ``grid(xs, ys)``."""
+    """Makes one call for each combination of the values. The last list varies fastest.
+
+    Lists given by name, or in a ``dict``, are passed like the columns of a data frame in
+    :func:`each`. Lists given by position are positional arguments.
+
+    >>> ParallelMap(fit, X, grid(rate=[0.1, 1], depth=[2, 4, 8])).n_inputs  # doctest: +SKIP
+    6
+    """
     if len(lists) == 1 and isinstance(lists[0], Mapping):
         named = {**lists[0], **named}
         lists = ()

@@ -26,7 +26,14 @@ _BY_NAME = ("worker_extra_args", "mem_cushion", "processes_per_worker", "walltim
 
 
 class Cluster:
-    """Workers that maps use until :func:`cluster_cleanup` is called or Python exits."""
+    """Workers that a setup function has started. Maps use the newest cluster that is open.
+
+    It stays open until :meth:`Cluster.close`, :func:`cluster_cleanup`, the end of its ``with``
+    block or the end of Python. Its workers keep the environment variables that they started with.
+    """
+
+    dashboard_link: str | None
+    """The URL of the dashboard, if there is one."""
 
     def __init__(self, connection: Connection, dashboard_link: str | None = None) -> None:
         self._connection = connection
@@ -58,24 +65,68 @@ def current() -> Connection | None:
 def local_cluster_setup(
     n_workers: int | None = None, mem_per_worker: str | None = None, interactive: bool = True
 ) -> Cluster:
-    """Starts workers on this machine, as in ``local_cluster_setup(4)``."""
+    """Starts workers on this machine for the maps that follow.
+
+    Parameters
+    ----------
+    n_workers:
+        The number of worker processes; by default one per core.
+    mem_per_worker:
+        The memory limit of each, such as ``"2 GB"``; by default an equal share of the machine's.
+    interactive:
+        Has no effect. It is accepted for scripts that were written for ACME.
+    """
     return _set_up("local", {"n_workers": n_workers, "mem_per_worker": mem_per_worker})
 
 
 def slurm_cluster_setup(partition: str | None = None, *args: Any, **options: Any) -> Cluster:
-    """Starts workers in SLURM jobs, as in ``slurm_cluster_setup("short", n_workers=10)``."""
+    """Starts workers in SLURM jobs for the maps that follow, and waits for the first of them.
+
+    >>> cluster = slurm_cluster_setup("short", n_workers=10, walltime="2:00:00")  # doctest: +SKIP
+
+    The arguments after ``partition`` are best given by name; by position, they have ACME's order.
+    ACME's ``interactive`` and ``interactive_wait`` are accepted, but nothing is asked.
+
+    Parameters
+    ----------
+    partition:
+        The partition to submit to; by default SLURM chooses.
+    n_workers:
+        The number of workers.
+    n_cores:
+        The cores of each worker, which is also the number of calls that it runs at once.
+    mem_per_worker:
+        The memory of each worker, such as ``"8 GB"``.
+    processes_per_worker:
+        The number of worker processes in each job; by default 1.
+    walltime, account:
+        The time limit of each job, and the account to charge.
+    n_workers_startup, timeout:
+        How many workers to wait for (by default 1), and for how many seconds.
+    job_extra, worker_extra_args:
+        Lists of further options for ``sbatch`` and for ``acme-worker``.
+    mem_cushion:
+        The margin to leave below the partition's memory limit, in MB.
+    """
     options = _by_name("slurm_cluster_setup", _OF_SLURM, args, options)
     options["cores_per_worker"] = options.pop("n_cores", None)
     return _set_up("slurm", {"partition": partition, **options})
 
 
 def esi_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
-    """Starts SLURM workers at the Ernst Strüngmann Institute, or reuses running ones."""
+    """Starts SLURM workers at the Ernst Strüngmann Institute, or reuses running ones.
+
+    It takes the keywords of :func:`slurm_cluster_setup`, with ``cores_per_worker`` in place of
+    ``n_cores``.
+    """
     return _at_site("esi", partition, n_workers, args, options)
 
 
 def bic_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
-    """Starts SLURM workers at the Cooperative Brain Imaging Center, or reuses running ones."""
+    """Starts SLURM workers at the Cooperative Brain Imaging Center, or reuses running ones.
+
+    It takes the arguments of :func:`esi_cluster_setup`.
+    """
     return _at_site("bic", partition, n_workers, args, options)
 
 

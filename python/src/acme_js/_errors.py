@@ -12,7 +12,10 @@ from typing import Any
 
 
 class AcmeError(RuntimeError):
-    """A map or a request has failed. ``code`` is one of those in ``docs/reference/errors.md``."""
+    """A map or a request has failed. Invalid arguments raise ``TypeError`` or ``ValueError``."""
+
+    code: str
+    """A code from ``docs/reference/errors.md``, or ``SERVE_ENDED`` if ``acme serve`` has died."""
 
     def __init__(self, message: str, code: str = "UNEXPECTED") -> None:
         super().__init__(message)
@@ -23,7 +26,10 @@ class AcmeError(RuntimeError):
 
 
 class MapError(AcmeError):
-    """Calls have failed; the other results are kept. ``failed`` has the positions of the calls."""
+    """Calls of a map have failed. The results of the others are kept."""
+
+    failed: list[int]
+    """The positions of the failed calls, as :meth:`ParallelMap.debug` takes them."""
 
     def __init__(self, message: str, failed: Sequence[int] = ()) -> None:
         super().__init__(message, "MAP_FAILED")

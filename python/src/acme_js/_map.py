@@ -23,6 +23,9 @@ from acme_js._report import Report
 from acme_js._run import Results, Run
 
 if TYPE_CHECKING:
+    import pandas
+    import xarray
+
     from acme_js._objects import PickledMap
 
 #: Options that are ignored when no files are written, as in ACME.
@@ -30,16 +33,34 @@ _OF_FILES = ("outputDir", "resultShape", "resultDtype", "cleanupThresholdDays")
 
 
 class ParallelMap:
-    """Calls a function once for each entry of its list arguments, on workers.
+    """Calls a function once for each entry of its list arguments, on this machine or as batch jobs.
 
-    It takes ACME's arguments and options. ``docs/reference/python-front.md`` lists them with the
-    further ones, which ``compute()`` and ``detach()`` take too.
+    Nothing runs until :meth:`ParallelMap.compute` or :meth:`ParallelMap.detach` is called.
 
-    >>> with ParallelMap(pow, [2, 4, 6], 2, output_dir="squares") as pmap:  # doctest: +SKIP
-    ...     pmap.compute()
+    >>> pmap = ParallelMap(pow, [2, 4, 6], 2, output_dir="squares")  # doctest: +SKIP
+    >>> paths = pmap.compute()  # doctest: +SKIP
     >>> list(pmap.results)  # doctest: +SKIP
     [4, 16, 36]
+
+    Parameters
+    ----------
+    func:
+        The function. It may be defined in a notebook, a script or a module.
+    *args:
+        Its arguments. Each call gets one entry of every list, tuple, range and 1-d array, and all
+        other values whole. :func:`each`, :func:`grid` and :func:`shared` change that.
+    **keywords:
+        Keyword arguments of the function, and options of the map, such as ``output_dir``,
+        ``n_workers``, ``partition``, ``mem_per_call`` and ``walltime``.
+        ``docs/reference/python-front.md`` lists all options.
     """
+
+    func: Callable[..., Any]
+    """The function."""
+    n_inputs: int
+    """The number of calls."""
+    results_container: str | None
+    """The path of the HDF5 file with all results, once the map has been computed."""
 
     def __init__(self, func: Callable[..., Any], /, *args: Any, **keywords: Any) -> None:
         if not callable(func):
@@ -52,8 +73,7 @@ class ParallelMap:
         self._calls = Calls(func, args, keywords, self._options.get("n_inputs", "auto"))
         self.func = func
         self.n_inputs = self._calls.count
-        #: The path of the HDF5 file with all results, once the map has been computed.
-        self.results_container: str | None = None
+        self.results_container = None
         name = getattr(getattr(func, "func", func), "__name__", type(func).__name__)
         self._name = name.strip("<>")
         self._was_defined = self._is_defined()
@@ -68,9 +88,26 @@ class ParallelMap:
     def compute(self, debug: bool = False, **options: Any) -> Any:
         """Runs the calls that have no result yet, and returns the paths of the results.
 
-        With ``write_worker_results=False`` it returns the values instead. ``debug=True`` also
-        returns the values: it runs the calls one by one in this process and stores nothing. Use
-        ``redo`` to debug only some calls.
+        Read the values from ``results``, :meth:`ParallelMap.table` or
+        :meth:`ParallelMap.to_xarray`. With ``write_worker_results=False``, it returns the values
+        and keeps no files.
+
+        Parameters
+        ----------
+        debug:
+            Runs the calls one by one in this process, on its own variables, and returns their
+            values. Nothing is stored. The option ``redo`` selects calls.
+        **options:
+            Options of the map, which override those given to :class:`ParallelMap`. With
+            ``update=True``, outdated results are computed again and valid ones are kept.
+
+        Raises
+        ------
+        MapError
+            If calls have failed. The results of the others are kept.
+        AcmeError
+            If the map cannot run, as when ``output_dir`` holds results of other code or inputs and
+            ``update`` is not set.
         """
         if debug:
             options = self._with({**self._last_options, **options}, "compute()")
@@ -113,7 +150,14 @@ class ParallelMap:
         return self._call_here(self._with(self._last_options, "debug()"), position)[0]
 
     def detach(self, **options: Any) -> Run:
-        """Starts a run that continues after Python exits. Reopen it with :func:`open_run`."""
+        """Submits the calls as a :class:`Run` that continues after Python exits.
+
+        The run has workers of its own, and :func:`open_run` opens it again later. The options are
+        those of :meth:`ParallelMap.compute`, and ``then``, ``coordinator`` and
+        ``coordinator_options``; see ``docs/guide/detaching.md``.
+
+        >>> run = pmap.detach(mem_per_call="4 GB", walltime="2:00:00")  # doctest: +SKIP
+        """
         options = self._with(options, "detach()", OF_DETACH)
         if not options.get("write_worker_results", True):
             raise ValueError("a detached run keeps its results in files: write_worker_results=True")
@@ -123,13 +167,22 @@ class ParallelMap:
         return self.run
 
     def plan(self, **options: Any) -> dict[str, Any]:
-        """Returns what ``update=True`` would keep and compute, and why. Changes nothing."""
+        """Returns what ``compute(update=True)`` would keep and compute, and why. Changes nothing.
+
+        ``kept``, ``new``, ``unfinished`` and ``removed`` are numbers of calls. ``outdated`` has a
+        ``reason`` and the ``calls`` for each cause. ``warnings``, ``watched`` and ``notWatched``
+        are lists of texts.
+        """
         options = self._with(options, "plan()")
         return self._submit("plan", self._calls, options, for_node(options, self._calls))
 
     @property
     def run(self) -> Run:
-        """The run folder that this map has computed or detached."""
+        """The run that this map has computed or detached.
+
+        Reading results through the map raises after a refused ``compute()``, and once another map
+        has updated the folder.
+        """
         if self._run is None:
             raise AcmeError(
                 "this map has stored no results: its compute() was not called, was refused, or "
@@ -145,18 +198,23 @@ class ParallelMap:
 
     @property
     def config(self) -> Config:
-        """The settings of the map or its last computation, under ACME's names. Read-only."""
+        """A read-only copy of the settings of the map or its last computation.
+
+        It has ACME's options, and ``func``, ``n_calls``, ``task_ids``, ``stacking_dim`` and
+        ``results_container``. ``"auto"`` is not resolved. ``results_container`` and a default
+        ``output_dir`` are ``None`` until the map is computed.
+        """
         return config_of(self.func, self.n_inputs, self.results_container, self._used_options)
 
-    def table(self) -> Any:
-        """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
+    def table(self) -> pandas.DataFrame:
+        """Returns a data frame with a row per call, as :meth:`Run.table` does."""
         return self.run.table()
 
-    def to_xarray(self, *names: str) -> Any:
-        """An ``xarray.Dataset`` with the grid's inputs as dimensions and a variable per result.
+    def to_xarray(self, *names: str) -> xarray.Dataset:
+        """Returns the results as a labelled array, as :meth:`Run.to_xarray` does.
 
-        Inputs that are no full grid are coordinates along ``call``. Failed and missing calls are
-        NaN. ``names`` selects results; by default it has all.
+        It needs stored results, so it raises after ``write_worker_results=False`` or
+        ``debug=True``.
 
         >>> pmap = ParallelMap(fit, grid(rate=[0.1, 0.5], seed=range(10)))  # doctest: +SKIP
         >>> pmap.compute()  # doctest: +SKIP
@@ -171,11 +229,14 @@ class ParallelMap:
         return self.run.to_xarray(*names)
 
     def report(self, file: str | os.PathLike[str] | None = None) -> Report:
-        """Writes a page with plots, table and failures, which a notebook shows inline."""
+        """Writes a page with plots, table and failures, as :meth:`Run.report` does."""
         return self.run.report(file)
 
     def cleanup(self) -> None:
-        """Does nothing: jobs end with their map, and idle local workers exit by themselves."""
+        """Does nothing: jobs end with their map, and idle local workers exit by themselves.
+
+        This method and ``with ParallelMap(...)`` exist for scripts that were written for ACME.
+        """
 
     def __enter__(self) -> ParallelMap:
         return self

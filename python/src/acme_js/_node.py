@@ -32,7 +32,10 @@ ErrorCode = Literal["NODE_MISSING", "NODE_TOO_OLD", "PROGRAM_MISSING"]
 
 
 class NodeError(RuntimeError):
-    """Node or acme's JavaScript is missing, or Node is too old; ``code`` says which."""
+    """Node or acme's JavaScript is missing, or Node is too old. The message says what to do."""
+
+    code: ErrorCode
+    """``NODE_MISSING``, ``NODE_TOO_OLD`` or ``PROGRAM_MISSING``."""
 
     def __init__(self, message: str, code: ErrorCode = "NODE_MISSING") -> None:
         super().__init__(message)

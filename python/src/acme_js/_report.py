@@ -11,6 +11,9 @@ FRAME_PIXELS = 800
 class Report:
     """An HTML file written by :meth:`Run.report`. A notebook displays it inline."""
 
+    path: str
+    """The path of the file. The report itself can be used as a path too."""
+
     def __init__(self, path: str) -> None:
         self.path = path
 

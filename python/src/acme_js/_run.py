@@ -8,7 +8,7 @@ import json
 import operator
 import os
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from acme_js import _pool
 from acme_js._connection import Connection, Event
@@ -16,6 +16,10 @@ from acme_js._display import Display
 from acme_js._errors import warn
 from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
+
+if TYPE_CHECKING:
+    import pandas
+    import xarray
 
 #: How many results are requested at once while iterating.
 VALUES_AT_ONCE = 1000
@@ -29,18 +33,30 @@ def open_run(
 ) -> Run:
     """Opens a run that was started from Python, the shell or JavaScript.
 
-    ``name`` selects a function, if the folder holds runs of several. Reading the pickles of another
-    user's run, or resuming it, executes their code and needs ``trust=True``.
-
     >>> run = open_run("fits").wait()  # doctest: +SKIP
     >>> run.results[run.table()["loss"].idxmin()]  # doctest: +SKIP
+
+    Parameters
+    ----------
+    folder:
+        The ``output_dir`` of the map.
+    name:
+        The name of the function, if the folder holds runs of several.
+    trust:
+        Allows reading the pickles of another user's run, and resuming it. Both execute that
+        user's code.
     """
     found = Run(os.path.abspath(os.path.expanduser(folder)), name, trust).describe()
     return Run(found["folder"], found["name"], trust)
 
 
 class Run:
-    """A live view of a run folder, returned by :func:`open_run`."""
+    """A run folder, as :func:`open_run` returns it. It always shows what the folder holds now."""
+
+    folder: str
+    """The absolute path of the run folder."""
+    name: str | None
+    """The name of the function."""
 
     def __init__(self, folder: str, name: str | None, trust: bool = False) -> None:
         self.folder = folder
@@ -48,7 +64,7 @@ class Run:
         self._which = {"folder": folder, "trust": trust, **({"name": name} if name else {})}
 
     def describe(self) -> dict[str, Any]:
-        """The counts, state and warnings, as ``acme results --json`` prints them."""
+        """Returns the counts, state and warnings, as ``acme results --json`` prints them."""
         return self._read({"op": "describe"})
 
     @property
@@ -61,8 +77,11 @@ class Run:
         """The results of the calls, in the order of the inputs."""
         return Results(self)
 
-    def table(self) -> Any:
-        """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
+    def table(self) -> pandas.DataFrame:
+        """Returns a data frame with a row per call: inputs, scalar results, status, time, memory.
+
+        Its index is the position in ``results``. It needs pandas.
+        """
         try:
             from acme_js._table import frame_of
         except ModuleNotFoundError:
@@ -74,11 +93,12 @@ class Run:
         rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
         return frame_of(rows, facts["columns"], facts["inputColumns"])
 
-    def to_xarray(self, *names: str) -> Any:
-        """An ``xarray.Dataset`` with the grid's inputs as dimensions and a variable per result.
+    def to_xarray(self, *names: str) -> xarray.Dataset:
+        """Returns a dataset with the grid's inputs as dimensions and a variable per result.
 
         Inputs that are no full grid are coordinates along ``call``. Failed and missing calls are
-        NaN. ``names`` selects results; by default it has all.
+        NaN. ``names`` selects results; the default is all. It needs xarray.
+        ``docs/reference/python-front.md`` has the rules.
 
         >>> open_run("fits").to_xarray().sel(rate=0.1).mean("seed")  # doctest: +SKIP
         """
@@ -102,7 +122,11 @@ class Run:
         return Report(self._read({"op": "report", **where}))
 
     def wait(self) -> Run:
-        """Shows the progress until the run has ended. Interrupting this does not cancel the run."""
+        """Shows the progress until the run has ended, and returns the run.
+
+        If calls are missing then, it warns but does not raise. Interrupting it does not cancel the
+        run.
+        """
         with Display(self.name or "") as display:
             run = self._work({"op": "wait"}, display)
             state, cause = (
@@ -124,7 +148,15 @@ class Run:
         return self
 
     def resume(self, *, detach: bool = False, **options: Any) -> Run:
-        """Computes the missing and failed calls, with the stored function and resources."""
+        """Computes the missing and failed calls with the stored function, on workers of its own.
+
+        Parameters
+        ----------
+        detach:
+            Returns once the calls are submitted. They continue after Python exits.
+        **options:
+            Options of the map that replace the stored ones, such as a larger ``mem_per_call``.
+        """
         refuse_unknown(options, _OF_RESUME | (OF_DETACH if detach else set()), "resume()")
         with Display(self.name or "", options.get("progress", True)) as display:
             self._work({"op": "resume", "detach": detach, "options": for_node(options)}, display)
@@ -157,7 +189,11 @@ class Run:
 
 
 class Results:
-    """A lazy sequence of results. Accessing a missing or failed result raises an error."""
+    """A sequence of what the calls returned, in the order of the inputs.
+
+    It supports ``len()``, indexing, slicing and iteration, and reads each result on demand.
+    ``list(results)`` reads all. Reading a missing or failed result raises :class:`AcmeError`.
+    """
 
     def __init__(self, run: Run) -> None:
         self._run = run

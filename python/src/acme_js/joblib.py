@@ -59,7 +59,11 @@ _submitted = _Submitted()
 
 
 class AcmeBackend(ParallelBackendBase):
-    """Takes the options of :class:`acme_js.ParallelMap`. joblib makes one for each block."""
+    """The backend that joblib creates for each ``parallel_config(backend="acme", ...)`` block.
+
+    The block's keywords are options of :class:`acme_js.ParallelMap`, except those that would change
+    what ``Parallel`` returns or that concern a single map, such as ``result_shape`` and ``redo``.
+    """
 
     supports_retrieve_callback = True
 
