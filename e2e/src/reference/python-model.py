@@ -24,8 +24,8 @@ class Module:
         path = Path(sys.argv[1], *name.split("."))
         path = path / "__init__.py" if path.is_dir() else path.with_suffix(".py")
         self.name = name
-        self.text = path.read_text(encoding="utf-8")
-        self.tree = ast.parse(self.text)
+        self.lines = path.read_bytes().splitlines(keepends=True)
+        self.tree = ast.parse(b"".join(self.lines))
 
     def public_names(self) -> list[str]:
         for node in self.tree.body:
@@ -84,8 +84,13 @@ class Module:
         annotation = f": {self.source(arg.annotation)}" if arg.annotation else ""
         return arg.arg + annotation + (f" = {self.source(default)}" if default else "")
 
-    def source(self, node: ast.AST | None) -> str:
-        return "" if node is None else " ".join(ast.get_source_segment(self.text, node).split())
+    def source(self, node: ast.expr | None) -> str:
+        # ast.get_source_segment would split the whole file again for every node.
+        if node is None:
+            return ""
+        lines = self.lines[node.lineno - 1 : node.end_lineno]
+        lines[-1] = lines[-1][: node.end_col_offset]
+        return " ".join(b"".join(lines)[node.col_offset :].decode().split())
 
 
 load = functools.cache(Module)
