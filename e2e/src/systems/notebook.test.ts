@@ -16,12 +16,17 @@ async function install(context: SkippableContext): Promise<Installation> {
   const farm = await slurmFarm(context).finally(() => vi.unstubAllEnvs());
   const installation = new Installation(mkdtempSync(join(farm.shared, "notebook-")), farm.env);
   await installation.create(context);
-  await installation.pip("install", pythonProject, "pandas", "ipykernel", "nbformat", "psutil");
+  const libraries = ["pandas", "nilearn", "matplotlib", "ipykernel", "nbformat", "psutil"];
+  await installation.pip("install", pythonProject, ...libraries);
   return installation;
 }
 
 it.for([
   ["the example notebook", "test_example"],
+  [
+    "the nilearn example gives a loop's connectomes, and recomputes a corrected one",
+    "test_connectomes",
+  ],
   ["the display, errors and interrupts on a laptop", "test_laptop"],
   ["jobs, detached runs and their ends on SLURM", "test_slurm"],
 ] as const)("%s", { timeout: 2 * installingMs }, async ([, module], context) => {

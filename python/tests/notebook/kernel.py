@@ -104,6 +104,9 @@ class Cell:
         return self.has_ended
 
     def _take(self, kind: str, content: dict[str, Any]) -> None:
+        if kind == "display_data" and "image/png" in content["data"]:
+            self.outputs.append("image")
+            return
         if kind in ("display_data", "stream", "execute_result", "error"):
             self.outputs.append(kind)
         if kind == "display_data":
