@@ -1,6 +1,6 @@
 // When, where and with which versions the figures of a suite were measured, read from its record.
 // Knows none of the figures.
-import { factIn } from "#e2e/harness/circumstances.js";
+import { fieldIn } from "#e2e/harness/circumstances.js";
 
 const peers = /^(node|python|distributed|dask-jobqueue|esi-acme|hyperqueue|joblib|ray) /;
 
@@ -10,8 +10,8 @@ export function originOf(
   suite: string,
   workloads: readonly string[],
 ) {
-  const distinct = (name: Parameters<typeof factIn>[1]) => [
-    ...new Set(workloads.flatMap((one) => factIn(sections.get(one) ?? "", name))),
+  const distinct = (name: Parameters<typeof fieldIn>[1]) => [
+    ...new Set(workloads.flatMap((one) => fieldIn(sections.get(one) ?? "", name))),
   ];
   const [machine, ...others] = distinct("machine");
   if (others.length > 0 || distinct("commit").length > 1) {

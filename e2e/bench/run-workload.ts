@@ -52,8 +52,8 @@ export async function takeTurns(
 
 /** The first line says who failed, the last ones of what it said why. */
 function inShort({ message }: Error): string {
-  const [what, ...said] = message.split("\n").filter((line) => line.trim() !== "");
-  return [what, ...said.slice(-5)].join(" | ");
+  const [what, ...output] = message.split("\n").filter((line) => line.trim() !== "");
+  return [what, ...output.slice(-5)].join(" | ");
 }
 
 function summaryOf(

@@ -64,9 +64,9 @@ export class PythonCluster {
     });
     const cluster = new PythonCluster(side, folder, begun, workers);
     if (await cluster.isWhole(startMs)) return cluster;
-    const said = cluster.said();
+    const recentOutput = cluster.recentOutput();
     await cluster.stop();
-    throw new Error(`the cluster of ${side} is not whole after ${startMs} ms:\n${said}`);
+    throw new Error(`the cluster of ${side} is not whole after ${startMs} ms:\n${recentOutput}`);
   }
 
   /** Whether all workers run, within a time. */
@@ -94,9 +94,9 @@ export class PythonCluster {
   }
 
   /** The last that its processes said. */
-  said(): string {
+  recentOutput(): string {
     const all = [this.#begun.scheduler, ...this.#workers];
-    return all.map((one) => one.said.slice(-4_000)).join("\n");
+    return all.map((one) => one.recentOutput.slice(-4_000)).join("\n");
   }
 
   async stop(): Promise<void> {
@@ -158,7 +158,7 @@ async function addressIn(contactFile: string, scheduler: Supervised): Promise<st
       return (JSON.parse(readFileSync(contactFile, "utf8")) as { address: string }).address;
     } catch {
       if (performance.now() > deadline || scheduler.hasEnded) {
-        throw new Error(`the scheduler did not start: ${scheduler.said}`);
+        throw new Error(`the scheduler did not start: ${scheduler.recentOutput}`);
       }
       await pause();
     }

@@ -48,7 +48,7 @@ export async function compare(options: CompareOptions): Promise<Comparison> {
   const [dask, acme] = await Promise.all(
     sides.map((side, index) => {
       if (typeof side !== "string") return outcomesIn(side, cases);
-      const report = (one: Case, outcome: Outcome) => say(`${side}${index}`, one, outcome);
+      const report = (one: Case, outcome: Outcome) => print(`${side}${index}`, one, outcome);
       return runSide(cases, { side, python, report });
     }),
   );
@@ -111,6 +111,6 @@ function counted(judged: readonly { verdict: Verdict }[]): Record<Verdict, numbe
   return Object.fromEntries(verdicts.map((one) => [one, count(one)])) as Record<Verdict, number>;
 }
 
-function say(side: string, { topic, name }: Case, outcome: Outcome): void {
+function print(side: string, { topic, name }: Case, outcome: Outcome): void {
   process.stdout.write(`  ${side.padEnd(6)}${topic}: ${name}: ${words(outcome).slice(0, 100)}\n`);
 }

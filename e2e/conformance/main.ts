@@ -49,12 +49,13 @@ async function casesAgree(): Promise<boolean> {
   const compared = again === undefined ? found : replaced(again, found);
   for (const { topic, name, verdict, note } of compared.cases) {
     const why = explained({ topic, name });
-    if (verdict !== "same") say(`${verdict}: ${topic}: ${name}: ${note}${why ? ` [${why}]` : ""}`);
+    if (verdict !== "same")
+      print(`${verdict}: ${topic}: ${name}: ${note}${why ? ` [${why}]` : ""}`);
   }
   const missing = compared.rows.filter(({ verdict }) => verdict === "no case");
-  for (const { row } of missing) say(`no case: ${row}`);
-  say(`rows ${JSON.stringify(compared.counts)}`);
-  say(`cases ${JSON.stringify(compared.caseCounts)} in ${seconds()} s`);
+  for (const { row } of missing) print(`no case: ${row}`);
+  print(`rows ${JSON.stringify(compared.counts)}`);
+  print(`cases ${JSON.stringify(compared.caseCounts)} in ${seconds()} s`);
   keep(results.cases, compared);
   const unexplained = compared.cases.filter(
     (one) => one.verdict === "differs" && explained(one) === undefined,
@@ -77,16 +78,16 @@ async function testsPass(): Promise<boolean> {
   const options = { python, checkout, parts, recorded: earlier, only, again };
   const found = await runDaskTests({ ...options, sides });
   for (const { test, dask, acme, reason } of found.tests) {
-    if (reason !== undefined) say(`explained: ${test} (${dask} → ${acme}): ${reason}`);
+    if (reason !== undefined) print(`explained: ${test} (${dask} → ${acme}): ${reason}`);
   }
-  for (const test of found.unexplained) say(`FAILED: ${test}`);
-  say(`${found.passed} of ${found.run} passed (${found.passedShare}) in ${seconds()} s`);
-  say(`${found.outside.passed} of ${found.outside.run} that run nothing inside the scheduler`);
+  for (const test of found.unexplained) print(`FAILED: ${test}`);
+  print(`${found.passed} of ${found.run} passed (${found.passedShare}) in ${seconds()} s`);
+  print(`${found.outside.passed} of ${found.outside.run} that run nothing inside the scheduler`);
   keep(results.daskTests, found);
   return found.unexplained.length === 0 && found.passedShare >= 0.95;
 }
 
-function say(line: string): void {
+function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 

@@ -49,11 +49,11 @@ export async function runPytest(run: PytestRun): Promise<TestResult[]> {
   const env = { ...environmentOf(run), CONFORMANCE_OUT: out };
   try {
     for (let crashes = 0; crashes < mostCrashes; crashes++) {
-      const { end, said } = await runOnce(run, env, out);
+      const { end, recentOutput } = await runOnce(run, env, out);
       const results = resultsIn(out, end);
       // 5: no test was left; 1: some failed.
       if (/^exit code [015]$/.test(end)) return results;
-      if (results.length === 0) throw new Error(`pytest ended with ${end}:\n${said}`);
+      if (results.length === 0) throw new Error(`pytest ended with ${end}:\n${recentOutput}`);
     }
     return resultsIn(out, "too many crashes");
   } finally {
@@ -65,7 +65,7 @@ async function runOnce(
   { python, overlay: { folder, files } }: PytestRun,
   env: Record<string, string>,
   out: string,
-): Promise<{ end: string; said: string }> {
+): Promise<{ end: string; recentOutput: string }> {
   const limits = [`--timeout=${testTimeoutSeconds}`, "--timeout-method=signal"];
   const flags = ["-p", "daskplugin", "--runslow", "-q", "-p", "no:cacheprovider", ...limits];
   const process = new Supervised(python, ["-m", "pytest", ...flags, ...files], {
@@ -80,7 +80,7 @@ async function runOnce(
   }, silenceMs);
   await process.ended;
   clearInterval(watch);
-  return { end: process.end, said: process.said };
+  return { end: process.end, recentOutput: process.recentOutput };
 }
 
 function environmentOf(run: PytestRun): Record<string, string> {

@@ -84,7 +84,7 @@ async function runGroup(
 ): Promise<void> {
   let left = group;
   while (left.length > 0) {
-    const { env, said } = await clusterOf(shared);
+    const { env, recentOutput } = await clusterOf(shared);
     const { topic } = left[0]!;
     const outcomes = await runCases({ python: shared.python, topic, cases: left, env });
     const done = left.filter(({ name }) => outcomes.has(name));
@@ -92,7 +92,9 @@ async function runGroup(
       const outcome = outcomes.get(one.name)!;
       take(
         one,
-        outcome.crashed === undefined ? outcome : { ...outcome, ...withSaid(outcome, said) },
+        outcome.crashed === undefined
+          ? outcome
+          : { ...outcome, ...withOutput(outcome, recentOutput) },
       );
     }
     left = left.filter((one) => !done.includes(one));
@@ -103,9 +105,9 @@ async function runGroup(
 
 async function clusterOf(shared: SharedCluster) {
   const cluster = await shared.get();
-  return { env: cluster.env, said: () => cluster.said() };
+  return { env: cluster.env, recentOutput: () => cluster.recentOutput() };
 }
 
-function withSaid({ traceback }: Outcome, said: () => string): Outcome {
-  return { traceback: `${traceback}\n--- the cluster said:\n${said()}` };
+function withOutput({ traceback }: Outcome, recentOutput: () => string): Outcome {
+  return { traceback: `${traceback}\n--- the cluster said:\n${recentOutput()}` };
 }

@@ -20,7 +20,7 @@ export interface SupervisedOptions {
 
 export class Supervised {
   readonly #child: ChildProcess;
-  #said = "";
+  #output = "";
   readonly ended: Promise<void>;
 
   constructor(file: string, args: readonly string[], { env, cwd }: SupervisedOptions) {
@@ -45,12 +45,12 @@ export class Supervised {
   }
 
   #keep(text: string): void {
-    this.#said = (this.#said + text).slice(-keptBytes);
+    this.#output = (this.#output + text).slice(-keptBytes);
   }
 
   /** The last of what it said, on both outputs. */
-  get said(): string {
-    return this.#said;
+  get recentOutput(): string {
+    return this.#output;
   }
 
   get hasEnded(): boolean {

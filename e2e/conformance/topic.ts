@@ -39,7 +39,7 @@ export const topics: readonly string[] = readdirSync(`${programs}topics`)
 export async function casesOf(topic: string, python: string): Promise<Case[]> {
   const { records, process } = await runProcess(topic, python, { CONFORMANCE_LIST: "1" }, marginMs);
   const [cases] = records as unknown as [Omit<Case, "topic">[]];
-  if (cases === undefined) throw new Error(`${topic}.py cannot be read:\n${process.said}`);
+  if (cases === undefined) throw new Error(`${topic}.py cannot be read:\n${process.recentOutput}`);
   const names = cases.map(({ name }) => name);
   const twice = names.find((name, at) => names.indexOf(name) !== at);
   if (twice !== undefined) throw new Error(`${topic}.py has two cases called "${twice}"`);
@@ -71,7 +71,7 @@ export async function runCases(run: TopicRun): Promise<Map<string, Outcome>> {
   }
   const lost = begun ?? (outcomes.size === 0 ? cases[0]!.name : undefined);
   if (lost !== undefined) {
-    outcomes.set(lost, { crashed: process.end, traceback: process.said.slice(-4_000) });
+    outcomes.set(lost, { crashed: process.end, traceback: process.recentOutput.slice(-4_000) });
   }
   return outcomes;
 }

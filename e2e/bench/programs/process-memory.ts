@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from "node:fs";
 /** `VmRSS` is what a process has now, `VmHWM` the most that it has had. */
 type Measure = "VmRSS" | "VmHWM";
 
-const lookMs = 200;
+const sampleMs = 200;
 
 const megabytesIn = (status: string, what: Measure): number =>
   (Number(new RegExp(`${what}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) * 1024) / 1e6;
@@ -27,13 +27,13 @@ export function idlePythonMb(python: string): number {
  */
 export function watchPythonPeaks(workers: readonly number[]): () => number[] {
   let peaks = workers.map(() => 0);
-  const look = () => {
+  const sample = () => {
     peaks = workers.map((pid, k) => Math.max(peaks[k]!, ...pythonPeaksBelow(pid)));
   };
-  const timer = setInterval(look, lookMs);
+  const timer = setInterval(sample, sampleMs);
   return () => {
     clearInterval(timer);
-    look();
+    sample();
     return peaks;
   };
 }

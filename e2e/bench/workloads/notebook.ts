@@ -8,13 +8,17 @@ import { notebookFigures } from "../notebook-section.js";
 import { type Repetition, workMs } from "../repetition.js";
 import type { Sample, Workload } from "../workload.js";
 
-const lookMs = 100;
+const pollMs = 100;
 const beside = { others: ["dask"], environment: "esi-acme", insecure: true } as const;
 const sameScript =
   'one script that starts its workers, from its start to its exit. "dask" is ACME, "acme" is acme_js';
 
 /** @param look - called repeatedly with the script's process id @returns seconds */
-async function runScript(repetition: Repetition, parameters: object, look?: (pid: number) => void) {
+async function runScript(
+  repetition: Repetition,
+  parameters: object,
+  onPoll?: (pid: number) => void,
+) {
   const cwd = mkdtempSync(join(repetition.folder, "script-"));
   const module = repetition.isOurs ? "acme_js" : "acme";
   const { file, args } = repetition.command("one-import.py", { ...parameters, module });
@@ -23,7 +27,7 @@ async function runScript(repetition: Repetition, parameters: object, look?: (pid
   await execa("sync");
   const [, { wallSeconds }] = await repetition.measure(async () => {
     const script = execa(file, args, { cwd, env, stdin: "ignore", timeout: workMs });
-    const timer = look && setInterval(() => look(script.pid!), lookMs);
+    const timer = onPoll && setInterval(() => onPoll(script.pid!), pollMs);
     await script.finally(() => clearInterval(timer));
   });
   rmSync(cwd, { recursive: true });

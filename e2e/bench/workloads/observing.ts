@@ -24,11 +24,11 @@ async function timed(repetition: Repetition, calls: number, name: string, expect
     ...["map", "work.py#f", "-i", `0:${calls}`, "--python", python, "--local", "-w", "2"],
     ...["-o", "out", "--update"],
   ];
-  const [said] = await repetition.measure(() =>
+  const [output] = await repetition.measure(() =>
     repetition.start({ file: "/usr/bin/time", args, env: {}, cwd: folder }).succeeded(),
   );
-  if (!said.includes(expected)) throw new Error(`"${expected}" is missing in\n${said}`);
-  const used = /used: (.*)/.exec(said)?.[1]?.split(" ").map(Number) ?? [];
+  if (!output.includes(expected)) throw new Error(`"${expected}" is missing in\n${output}`);
+  const used = /used: (.*)/.exec(output)?.[1]?.split(" ").map(Number) ?? [];
   const [seconds, user, system, kilobytes] = used as [number, number, number, number];
   return {
     [`${name} (s)`]: seconds,

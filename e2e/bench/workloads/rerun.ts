@@ -42,10 +42,10 @@ async function run(repetition: Repetition, what: string[], fullCalls: number): P
   const env = { LC_ALL: "C.UTF-8", SLURM_CONF: join(folder, "none") };
   /** @param expected - what the command must say, so that no failure is timed */
   const timed = async (name: string, expected: string) => {
-    const [said, cpu] = await repetition.measure(() =>
+    const [output, cpu] = await repetition.measure(() =>
       repetition.start({ ...command, env, cwd: folder }).succeeded(),
     );
-    if (!said.includes(expected)) throw new Error(`"${expected}" is missing in\n${said}`);
+    if (!output.includes(expected)) throw new Error(`"${expected}" is missing in\n${output}`);
     return { [`${name} (s)`]: cpu.wallSeconds, [`${name}, CPU (s)`]: cpu.ownSeconds };
   };
   return {

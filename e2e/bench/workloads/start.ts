@@ -6,7 +6,12 @@ import { type Repetition, workMs } from "../repetition.js";
 import type { Workload } from "../workload.js";
 
 /** Runs a program by itself until it says a word; also measures from the start of its process. */
-async function untilSaid(repetition: Repetition, name: string, word: string, flags: string[] = []) {
+async function timeUntilOutput(
+  repetition: Repetition,
+  name: string,
+  word: string,
+  flags: string[] = [],
+) {
   const command = repetition.commandFor(name);
   const program = repetition.startProgram({ ...command, args: [...flags, ...command.args] });
   const [figures] = await repetition.measure(async () => ({
@@ -25,11 +30,11 @@ export const start: readonly Workload[] = [
       "needs one worker and Dask waits for both",
     others: ["dask"],
     async run(repetition) {
-      const plain = await untilSaid(repetition, "cold-start", "first");
+      const plain = await timeUntilOutput(repetition, "cold-start", "first");
       const tsx = ["--import", import.meta.resolve("tsx")];
       // Python has one way to start, with which both of ours are compared.
       const withTsx =
-        repetition.isOurs && (await untilSaid(repetition, "cold-start", "first", tsx));
+        repetition.isOurs && (await timeUntilOutput(repetition, "cold-start", "first", tsx));
       return {
         "first result (ms)": plain.milliseconds,
         "all workers (ms)": plain.allWorkersMilliseconds,
@@ -44,7 +49,7 @@ export const start: readonly Workload[] = [
     others: ["dask"],
     insecure: true,
     async run(repetition) {
-      const { milliseconds, sinceStartMs } = await untilSaid(repetition, "import", "loaded");
+      const { milliseconds, sinceStartMs } = await timeUntilOutput(repetition, "import", "loaded");
       return { "import (ms)": milliseconds, "from the start of the process (ms)": sinceStartMs };
     },
   },

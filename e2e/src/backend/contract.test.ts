@@ -10,8 +10,8 @@ import { MpiSite } from "./fixtures/launchers.js";
 const oneSlot = { nWorkers: 1, threadsPerWorker: 1 };
 it("holds on this machine", async () => {
   const { stdout } = await execa("node", [program]);
-  const { size, ...told } = JSON.parse(stdout);
-  expect(told).toEqual(contract);
+  const { size, ...reported } = JSON.parse(stdout);
+  expect(reported).toEqual(contract);
   expect(size).toBeGreaterThan(0);
 });
 
@@ -53,9 +53,9 @@ it.for(
 
 itInSoak("holds under a launcher that gives no size, once it is told", async (context) => {
   using site = new MpiSite("mpichWithPort", context);
-  const untold = await site.run("mpichWithPort", 2, [program], { reject: false });
-  expect(untold.stderr).toContain("UnknownLauncherError: a launcher has set PMI_ID");
-  expect(untold.exitCode).not.toBe(0);
+  const withoutSize = await site.run("mpichWithPort", 2, [program], { reject: false });
+  expect(withoutSize.stderr).toContain("UnknownLauncherError: a launcher has set PMI_ID");
+  expect(withoutSize.exitCode).not.toBe(0);
   const { stdout } = await site.run("mpichWithPort", 3, [program], {
     env: { ACME_WORLD_SIZE: "3" },
   });

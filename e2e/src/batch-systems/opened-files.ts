@@ -9,7 +9,7 @@ export interface OpenedFiles {
   /** How often any of them was opened, by all processes together. */
   readonly opens: number;
   /** Calls that looked at something in shared folders, or for something that is not there. */
-  readonly looks: number;
+  readonly lookups: number;
   /** Opened elsewhere: the node's own libraries, devices, /proc, temporary files. */
   readonly elsewhere: number;
   /** What was executed. */
@@ -37,7 +37,7 @@ export function openedFiles(folder: string, sharedFolders: readonly string[]): O
   return {
     shared: [...new Set(shared.map(({ path }) => realPath(path)))].sort(),
     opens: shared.length,
-    looks: calls.filter(isShared).length - shared.length,
+    lookups: calls.filter(isShared).length - shared.length,
     elsewhere: unique(opened.filter((call) => !isShared(call))).length,
     programs: unique(executed),
   };

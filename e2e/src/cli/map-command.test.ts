@@ -47,8 +47,14 @@ test("maps a function of a TypeScript module into one array; results tells of it
   );
   expect(results.stderr).toMatch(/result_0 +4 x 2\n\nfor plots and a table: .* --report/);
   expect(results.stderr).toMatch(/\nverified: 4 files, 0 problems$/);
-  const told = JSON.parse((await acme("results", "out", "--json")).stdout);
-  expect(told).toMatchObject({ function: "power", calls: 4, done: 4, shape: [4, 2], failures: [] });
+  const reported = JSON.parse((await acme("results", "out", "--json")).stdout);
+  expect(reported).toMatchObject({
+    function: "power",
+    calls: 4,
+    done: 4,
+    shape: [4, 2],
+    failures: [],
+  });
 });
 
 test("values in memory are lines of JSON, of the default export too", async () => {

@@ -40,20 +40,20 @@ test("equal calls are made as often as asked", async () => {
 test("every call writes its file, and progress is told", async () => {
   const outputDir = join(temporaryFolder(), "new", "folder");
   const square = (x: number): number => x * x;
-  const told: number[] = [];
+  const reported: number[] = [];
   const pmap = new ParallelMap(square, range(12));
   const paths = await pmap.compute({
     ...here(),
     outputDir,
     resultShape: [null],
-    onProgress: ({ done, total }) => void told.push(done / total),
+    onProgress: ({ done, total }) => void reported.push(done / total),
   });
   expect(paths).toEqual(range(12).map((i) => join(outputDir, "square_payload", `square_${i}.h5`)));
   expect(paths.filter((path) => !existsSync(path))).toEqual([]);
   expect(pmap.resultsContainer).toBe(join(outputDir, "square.h5"));
-  expect(told.length).toBeGreaterThan(0);
-  expect(told).toEqual(told.toSorted((a, b) => a - b));
-  expect(told.at(-1)).toBe(1);
+  expect(reported.length).toBeGreaterThan(0);
+  expect(reported).toEqual(reported.toSorted((a, b) => a - b));
+  expect(reported.at(-1)).toBe(1);
   await expect(pmap.compute({ ...here(), outputDir })).rejects.toMatchObject({
     code: "INPUTS_CHANGED",
     message: expect.stringContaining("resultShape"),

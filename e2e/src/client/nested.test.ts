@@ -105,8 +105,10 @@ describe("in a task of a cluster of one slot", () => {
     ]),
   )("ends what tasks %s have begun before it begins many more", async (_, submit) => {
     const parents = submit();
-    const told = await client.gather(parents, { timeoutMs: 60_000 });
-    const waiting = told.map(([at]) => told.filter(([from, to]) => from <= at && at < to).length);
+    const reported = await client.gather(parents, { timeoutMs: 60_000 });
+    const waiting = reported.map(
+      ([at]) => reported.filter(([from, to]) => from <= at && at < to).length,
+    );
     expect(Math.max(...waiting)).toBeLessThan(10);
   });
 
@@ -144,11 +146,11 @@ describe("in a task of a cluster of one slot", () => {
 
   it("warns of a cluster that a task starts beside it", async () => {
     const starts = async () => {
-      const told = new Promise<string>((resolve) => {
+      const reported = new Promise<string>((resolve) => {
         process.once("warning", ({ message }) => resolve(message));
       });
       await LocalCluster.start({ nWorkers: 0 }).then((own) => own.close());
-      return told;
+      return reported;
     };
     expect(await client.submit(starts, []).result()).toContain("write Client.connect()");
   });
@@ -187,16 +189,16 @@ describe("the clients of tasks in one thread", () => {
     };
     await using cluster = await LocalCluster.start(unencrypted);
     await using client = await Client.connect(cluster, { onLog: () => {} });
-    const told = await client.submit(inTurn, []).result({ timeoutMs: 60_000 });
-    expect(told).toEqual({ connections: 1, ids: 3, values: [1, 2, 3] });
+    const reported = await client.submit(inTurn, []).result({ timeoutMs: 60_000 });
+    expect(reported).toEqual({ connections: 1, ids: 3, values: [1, 2, 3] });
   });
 
   it("have a connection each while they are open together, and get a new one for one that broke", async () => {
     const together = async () => {
       const sockets: Socket[] = [];
       const channels = process.getBuiltinModule("node:diagnostics_channel");
-      channels.subscribe("net.client.socket", (told) => {
-        sockets.push((told as { socket: Socket }).socket);
+      channels.subscribe("net.client.socket", (reported) => {
+        sockets.push((reported as { socket: Socket }).socket);
       });
       const round = (xs: number[]) =>
         Promise.all(

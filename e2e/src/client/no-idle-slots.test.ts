@@ -137,11 +137,11 @@ test("quick tasks are shared out if their inputs take long to read", async () =>
   const workers = [...(await client.ncores()).keys()].slice(0, 1);
   const table = (id: number) => Array.from({ length: 100_000 }, (_, i) => ({ id, i }));
   const tables = client.map(table, [[1, 2, 3, 4, 5]], { workers });
-  const look = (_: unknown) => process.pid;
-  for (const _ of [1, 2]) await client.gather(client.map(look, [tables], { workers }));
+  const getPid = (_: unknown) => process.pid;
+  for (const _ of [1, 2]) await client.gather(client.map(getPid, [tables], { workers }));
 
   const inputs = Array.from({ length: 100 }, (_, i) => tables[i % 5]!);
-  const pids = await client.gather(client.map(look, [inputs]));
+  const pids = await client.gather(client.map(getPid, [inputs]));
   const onFirst = pids.filter((pid) => pid === pids[0]).length;
   expect(Math.min(onFirst, 100 - onFirst)).toBeGreaterThan(20);
 });

@@ -145,8 +145,8 @@ it.each(
   using folder = new TestFolder();
   // In the place of tsx, one that tells who loads it; the tests of packages have the real one.
   mkdirSync(folder.file("node_modules/tsx"), { recursive: true });
-  const tell = `require("node:fs").appendFileSync("loaded", process.argv[1] + "\\n");`;
-  writeFileSync(folder.file("node_modules/tsx/index.js"), tell);
+  const recordLoad = `require("node:fs").appendFileSync("loaded", process.argv[1] + "\\n");`;
+  writeFileSync(folder.file("node_modules/tsx/index.js"), recordLoad);
   const calls = `
     await client.submit(() => 1, []).result();
     await client.submit(() => 2, [], { executor: "process" }).result();

@@ -9,9 +9,9 @@ const sources = listPaths()
   .filter(({ isFixture }) => !isFixture);
 
 const kebabCase = /^\.?[a-z0-9]+(?:[-.][a-z0-9]+)*$/;
-const saysNothing = /(?:^|[-./])(?:utils?|helpers?|manager|common|misc)(?:$|[-./])/;
+const vagueName = /(?:^|[-./])(?:utils?|helpers?|manager|common|misc)(?:$|[-./])/;
 const isWellNamed = (path: string) =>
-  path.split("/").every((part) => kebabCase.test(part)) && !saysNothing.test(path);
+  path.split("/").every((part) => kebabCase.test(part)) && !vagueName.test(path);
 
 it("files are kebab-case and say what is inside", () => {
   expect(isWellNamed("packages/a/src/wire-codec.test.ts")).toBe(true);

@@ -122,9 +122,9 @@ class SimulatedCluster {
   tick(): void {
     this.#nowMs += tickMs;
     const tick = Math.floor(this.#nowMs / tickMs);
-    const said = this.#agenda.get(tick);
+    const output = this.#agenda.get(tick);
     this.#agenda.delete(tick);
-    for (const [link, messages] of said ?? []) {
+    for (const [link, messages] of output ?? []) {
       this.#inbox.push({ type: "worker-messages", link, messages });
     }
     this.#beat(tick);
@@ -152,7 +152,12 @@ class SimulatedCluster {
     if (message.op === "compute-task") this.#run(link, message);
     if (message.op !== "steal-request") return;
     const { key, stimulus_id } = message;
-    this.#say(link, this.#nowMs, { op: "steal-response", key, stimulus_id, state: "executing" });
+    this.#schedule(link, this.#nowMs, {
+      op: "steal-response",
+      key,
+      stimulus_id,
+      state: "executing",
+    });
   }
 
   #run(link: number, { key, run_id, stimulus_id, who_has }: ComputeTask): void {
@@ -177,19 +182,19 @@ class SimulatedCluster {
         exception_text,
         traceback_text,
       };
-      this.#say(link, stopMs, { op: "task-erred", ...about, ...error });
+      this.#schedule(link, stopMs, { op: "task-erred", ...about, ...error });
     } else {
       const result = { nbytes: 8_000, type: null, typename: "Array" };
-      this.#say(link, stopMs, { op: "task-finished", ...about, ...result });
+      this.#schedule(link, stopMs, { op: "task-finished", ...about, ...result });
     }
   }
 
-  #say(link: number, atMs: number, message: WorkerToScheduler): void {
+  #schedule(link: number, atMs: number, message: WorkerToScheduler): void {
     const tick = Math.max(Math.ceil(atMs / tickMs), Math.floor(this.#nowMs / tickMs) + 1);
-    const said = this.#agenda.get(tick) ?? new Map<number, WorkerToScheduler[]>();
-    this.#agenda.set(tick, said);
-    const before = said.get(link);
-    if (before === undefined) said.set(link, [message]);
+    const messages = this.#agenda.get(tick) ?? new Map<number, WorkerToScheduler[]>();
+    this.#agenda.set(tick, messages);
+    const before = messages.get(link);
+    if (before === undefined) messages.set(link, [message]);
     else before.push(message);
   }
 

@@ -156,8 +156,8 @@ class WorkerFuzz {
       for (const { reply } of out.replies) encodeMessage((reply ?? null) as object);
     } catch (cause) {
       const { message } = cause as Error;
-      const said = this.#latest.map((one) => new Map(one as Map<unknown, unknown>));
-      throw new Error(`${message}\nafter ${JSON.stringify(said.map((one) => [...one]))}`, {
+      const messages = this.#latest.map((one) => new Map(one as Map<unknown, unknown>));
+      throw new Error(`${message}\nafter ${JSON.stringify(messages.map((one) => [...one]))}`, {
         cause,
       });
     }

@@ -14,7 +14,7 @@ export function commitOf(checkout: string): string {
   return `${git("rev-parse", "--short=9", "HEAD").trim()}${changed === "" ? "" : " (modified)"}`;
 }
 
-/** A Markdown list, in which `factIn` finds each fact again. */
+/** A Markdown list, in which `fieldIn` finds each fact again. */
 export function circumstances(versions: Readonly<Record<string, string>> = {}): string {
   const cores = cpus();
   const named = Object.entries({ node: process.version, ...versions });
@@ -26,6 +26,6 @@ export function circumstances(versions: Readonly<Record<string, string>> = {}): 
   ].join("\n");
 }
 
-export function factIn(text: string, name: "date" | "commit" | "machine" | "versions"): string {
+export function fieldIn(text: string, name: "date" | "commit" | "machine" | "versions"): string {
   return new RegExp(`^- ${name}: (.*)$`, "m").exec(text)?.[1] ?? "";
 }

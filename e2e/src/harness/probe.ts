@@ -16,7 +16,7 @@ export interface ProbeLine {
 }
 
 const everyMs = 100;
-const lookMs = 5;
+const pollMs = 5;
 const path = process.env.ACME_PROBE;
 
 if (!isMainThread && path !== undefined) {
@@ -36,7 +36,7 @@ if (!isMainThread && path !== undefined) {
     line = nothing();
     writtenMs = atMs;
     collectIfAsked(path);
-  }, lookMs).unref();
+  }, pollMs).unref();
 }
 
 /** Somebody wants to know what is really held: the file is gone once garbage is. */

@@ -29,7 +29,7 @@ it.each([
 
 it("tells what a failed process said without its colours, since that goes into records", async () => {
   const { ManagedProcess } = await import(compiled);
-  const says = String.raw`console.error("\x1b[38;5;196mit fell\x1b[0m")`;
-  const failing = new ManagedProcess({ file: process.execPath, args: ["-e", says] });
+  const script = String.raw`console.error("\x1b[38;5;196mit fell\x1b[0m")`;
+  const failing = new ManagedProcess({ file: process.execPath, args: ["-e", script] });
   await expect(failing.line("done", 20_000)).rejects.toThrow(/:\nit fell$/);
 });

@@ -35,7 +35,7 @@ atExit(() => {
 export class ManagedProcess {
   readonly #child: ChildProcess;
   readonly #lines: string[] = [];
-  readonly #said: string[] = [];
+  readonly #output: string[] = [];
   #arrived: (() => void) | undefined;
   #closed = false;
   readonly startedMs = performance.now();
@@ -55,12 +55,12 @@ export class ManagedProcess {
       this.#arrived?.();
     });
     createInterface({ input: child.stderr! }).on("line", (line) => {
-      this.#said.push(stripVTControlCharacters(line));
-      this.#said.splice(0, this.#said.length - keptLines);
+      this.#output.push(stripVTControlCharacters(line));
+      this.#output.splice(0, this.#output.length - keptLines);
       this.#arrived?.();
     });
     child.stdin!.on("error", () => {});
-    child.on("error", (error) => this.#said.push(error.message));
+    child.on("error", (error) => this.#output.push(error.message));
     const closed = () => {
       this.#closed = true;
       running.delete(this);
@@ -100,7 +100,7 @@ export class ManagedProcess {
    * @throws Error like {@link line}
    */
   async logged(pattern: RegExp, timeoutMs: number): Promise<string[]> {
-    const find = () => pattern.exec(this.#said.join("\n"))?.slice(1);
+    const find = () => pattern.exec(this.#output.join("\n"))?.slice(1);
     return this.#waitFor(find, `${pattern}`, timeoutMs);
   }
 
@@ -108,7 +108,7 @@ export class ManagedProcess {
   async succeeded(): Promise<string> {
     await this.ended;
     if (this.#child.exitCode !== 0) throw this.failure(`ended with code ${this.#child.exitCode}`);
-    return [...this.#lines, ...this.#said].join("\n");
+    return [...this.#lines, ...this.#output].join("\n");
   }
 
   failure(what: string): Error {
@@ -116,7 +116,7 @@ export class ManagedProcess {
       .slice(0, 2)
       .map((each) => basename(each))
       .join(" ");
-    return new Error(`${command} ${what}:\n${this.#said.join("\n")}`);
+    return new Error(`${command} ${what}:\n${this.#output.join("\n")}`);
   }
 
   /** Lets it end by itself: closes its standard input, then kills what is left. */

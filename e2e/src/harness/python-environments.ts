@@ -26,7 +26,7 @@ for name in sys.argv[1:]:
 const freshMs = 12 * 3600 * 1000;
 /** Whoever makes an environment for longer than this has died of it. */
 const makingMs = 600_000;
-const lookMs = 200;
+const pollMs = 200;
 
 /**
  * Makes or updates an environment.
@@ -164,7 +164,7 @@ function inTurn(lock: string, work: () => void): void {
     }
     const heldMs = ageMs(lock);
     if (heldMs > makingMs && heldMs < Number.POSITIVE_INFINITY) rmdirSync(lock);
-    else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, lookMs);
+    else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
   }
   try {
     work();

@@ -167,13 +167,13 @@ test("15: the log says where results are, whatever they are", async () => {
 });
 
 test("16: the last that is told of a fast map is that all of it is done", async () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const onProgress = ({ done, total }: { done: number; total: number }) => {
-    told.push(`${done}/${total}`);
+    reported.push(`${done}/${total}`);
   };
   const options = { ...quiet(), output: "memory", onProgress } as const;
   await new ParallelMap((x: number) => x, range(50)).compute(options);
-  expect(told.at(-1)).toBe("50/50");
+  expect(reported.at(-1)).toBe("50/50");
 });
 
 test("17: an option or an argument that is not there is named", async () => {

@@ -197,9 +197,9 @@ itInSoak(
       const computing = new ParallelMap(double, [1, 2]).compute(options);
       const roots = new ParallelMap(python("math:sqrt"), [1, 4]);
       const stopped = roots.compute({ ...options, signal: stop.signal }).catch(() => {});
-      const said = () => vi.mocked(process.stderr.write).mock.calls.join("");
-      await expect.poll(said, { timeout: 10_000 }).toMatch("no worker");
-      await expect.poll(said, { timeout: 10_000 }).toMatch("no Python worker");
+      const output = () => vi.mocked(process.stderr.write).mock.calls.join("");
+      await expect.poll(output, { timeout: 10_000 }).toMatch("no worker");
+      await expect.poll(output, { timeout: 10_000 }).toMatch("no Python worker");
       await none.scale(1);
       values = await computing;
       stop.abort();
@@ -218,10 +218,10 @@ test("old run folders are removed when that is asked for, where no folder is giv
   const options = { ...here(), cleanupThresholdDays: 0 };
   await new ParallelMap(double, [1]).compute({ ...options, outputDir: "mine" });
   expect(readdirSync(folder).sort()).toEqual([...old, "mine"].sort());
-  const told = await printed(() => {
+  const reported = await printed(() => {
     return new ParallelMap(double, [1]).compute({ ...options, progress: true });
   });
-  expect(told).toContain("2 run folders older than 0 days removed");
+  expect(reported).toContain("2 run folders older than 0 days removed");
   const names = readdirSync(folder).filter((name) => name !== "mine" && name !== "ACME_thesis");
   expect(names).toHaveLength(1);
 });
@@ -229,10 +229,10 @@ test("old run folders are removed when that is asked for, where no folder is giv
 test("many run folders in one place are worth a word", async () => {
   const folder = inNewFolder();
   for (const i of range(10, 31)) mkdirSync(join(folder, `ACME_202001${i}-000000-000000`));
-  const told = await printed(() => {
+  const reported = await printed(() => {
     return new ParallelMap(double, [1]).compute({ client: site.client, logfile: false });
   });
-  expect(told).toContain("21 run folders ACME_… are here: cleanupThresholdDays, or cleanup()");
+  expect(reported).toContain("21 run folders ACME_… are here: cleanupThresholdDays, or cleanup()");
 });
 
 test("what all calls share is sent once for a whole run", async () => {
@@ -256,16 +256,16 @@ test("what all calls share is sent once for a whole run", async () => {
 });
 
 itInSoak("arguments of all calls that are very large are worth a word", async () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const { security, schedulerAddress } = site.cluster;
   const onLog = ({ event, message }: { event: string; message: string }) =>
-    void told.push(`${event}: ${message}`);
+    void reported.push(`${event}: ${message}`);
   await using client = await Client.connect(schedulerAddress, { security, onLog });
   const size = (x: number, all: Uint8Array) => x + all.length;
   const large = new ParallelMap(size, [1], shared(new Uint8Array(51_000_000)));
   const options = { client, progress: false, output: "memory" } as const;
   expect(await large.compute(options)).toEqual([51_000_001]);
-  expect(told.join()).toMatch(/^large-shared: .* 51 MB/);
+  expect(reported.join()).toMatch(/^large-shared: .* 51 MB/);
 });
 
 const chatty = (x: number) => {

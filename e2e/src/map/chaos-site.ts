@@ -26,7 +26,7 @@ export class ChaosSite implements AsyncDisposable {
   #scheduler: Running;
   #worker: Running;
   /** The last words of both, for who asks why. */
-  readonly #said: string[] = [];
+  readonly #output: string[] = [];
 
   private constructor(port: number) {
     this.root = mkdtempSync(join(tmpdir(), "acme-chaos-"));
@@ -50,9 +50,9 @@ export class ChaosSite implements AsyncDisposable {
     while ((await workersAt(this.address)).length < 2) {
       if (Date.now() > untilMs) {
         const { exitCode = "none" } = this.#scheduler;
-        const said = this.#said.join("");
+        const output = this.#output.join("");
         throw new Error(
-          `two workers did not register; scheduler's exit code: ${exitCode}\n${said}`,
+          `two workers did not register; scheduler's exit code: ${exitCode}\n${output}`,
         );
       }
       await sleep(50);
@@ -106,8 +106,8 @@ export class ChaosSite implements AsyncDisposable {
   /** Somebody has to read what it says: a full pipe would stop it. */
   #heard(running: Running): Running {
     running.all?.on("data", (words: Buffer) => {
-      this.#said.push(`${words}`);
-      this.#said.splice(0, this.#said.length - 40);
+      this.#output.push(`${words}`);
+      this.#output.splice(0, this.#output.length - 40);
     });
     return running;
   }

@@ -52,8 +52,8 @@ test("with files: the others' files, null in its place, failures.json beside the
     range(6).map((i) => i !== 3),
   );
   expect(paths[3]).toBeNull();
-  const told = JSON.parse(readFileSync(join(outputDir, "failures.json"), "utf8"));
-  expect(told).toMatchObject({
+  const reported = JSON.parse(readFileSync(join(outputDir, "failures.json"), "utf8"));
+  expect(reported).toMatchObject({
     function: "picky",
     calls: 6,
     failed: 1,
@@ -67,7 +67,7 @@ test("with files: the others' files, null in its place, failures.json beside the
       },
     ],
   });
-  expect(told.failures[0].error.stack).toMatch(/no threes\n\s+at picky/);
+  expect(reported.failures[0].error.stack).toMatch(/no threes\n\s+at picky/);
 });
 
 test("MapError has the results that there are", async () => {
@@ -185,10 +185,10 @@ test("a failed call with arguments that JSON cannot say harms no other", async (
   const pmap = new ParallelMap(fit, [1n, 2n, 3n], shared(new Float64Array(1e6)));
   const paths = await pmap.compute({ ...here(), outputDir, onError: "continue" });
   expect(paths.map((path) => path !== null)).toEqual([true, false, true]);
-  const told = readFileSync(join(outputDir, ".acme/errors/fit_1.json"), "utf8");
-  expect(told.length).toBeLessThan(5_000);
+  const reported = readFileSync(join(outputDir, ".acme/errors/fit_1.json"), "utf8");
+  expect(reported.length).toBeLessThan(5_000);
   const args = expect.stringMatching(/^2n, Float64Array\(1000000\) \[/);
-  expect(JSON.parse(told)).toMatchObject({ index: 1, message: "no fit of 1000000", args });
+  expect(JSON.parse(reported)).toMatchObject({ index: 1, message: "no fit of 1000000", args });
 });
 
 test("a result that the next run has makes the old failures.json go", async () => {

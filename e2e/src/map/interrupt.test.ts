@@ -35,8 +35,8 @@ async function begun(how = "", isReady: (outputDir: string) => boolean = () => f
   });
   await new Promise<void>((resolve) => {
     running.stdout.on("data", (text) => String(text).includes("begun") && resolve());
-    const look = setInterval(() => isReady(outputDir) && resolve(), 5);
-    void running.then(() => resolve()).finally(() => clearInterval(look));
+    const poll = setInterval(() => isReady(outputDir) && resolve(), 5);
+    void running.then(() => resolve()).finally(() => clearInterval(poll));
   });
   return { running, outputDir, mark };
 }
@@ -77,7 +77,7 @@ test.each([
   ["nohup", '["1","2"]'],
   // The same streams without it, which only there can be told apart.
   ["", process.arch === "x64" ? "SIGHUP: cancelling" : '["1","2"]'],
-])("SIGHUP to the process group of `%s node map.mjs >out`", async (nohup, said) => {
+])("SIGHUP to the process group of `%s node map.mjs >out`", async (nohup, output) => {
   const folder = mkdtempSync(join(tmpdir(), "nohup-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const text = `const { command, ParallelMap } = await import(${JSON.stringify(import.meta.resolve("@acme/client"))});
@@ -90,7 +90,7 @@ test.each([
     detached: true,
     reject: false,
   });
-  expect(readFileSync(join(folder, "out"), "utf8")).toContain(said);
+  expect(readFileSync(join(folder, "out"), "utf8")).toContain(output);
 });
 
 itInSoak(

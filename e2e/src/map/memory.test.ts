@@ -18,7 +18,7 @@ const hungry = async (megabytes: number, gate: string): Promise<number> => {
     if (eaten.length % 20 === 0) await new Promise((resolve) => setTimeout(resolve, 10));
   }
   const { existsSync } = await import("node:fs");
-  for (let looks = 0; megabytes > 100 && looks < 600 && !existsSync(gate); looks++) {
+  for (let checks = 0; megabytes > 100 && checks < 600 && !existsSync(gate); checks++) {
     await new Promise((resolve) => setTimeout(resolve, 100));
   }
   if (megabytes > 100) await new Promise((resolve) => setTimeout(resolve, 1_000));

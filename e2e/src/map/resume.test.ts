@@ -24,8 +24,8 @@ test("a resumed run computes what failed, from the folder alone", async () => {
   const failure = await pmap.compute({ ...here(), ...rules }).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: "MAP_FAILED", failedIndexes: [1, 5, 9] });
   expect(String(failure)).toContain(`acme.js resume ${outputDir}\nto see the results: `);
-  const told = JSON.parse(readFileSync(join(outputDir, ".acme/errors/picky_5.json"), "utf8"));
-  expect(told).toMatchObject({ index: 5, name: "RangeError", message: "no 5 yet" });
+  const reported = JSON.parse(readFileSync(join(outputDir, ".acme/errors/picky_5.json"), "utf8"));
+  expect(reported).toMatchObject({ index: 5, name: "RangeError", message: "no 5 yet" });
   writeFileSync(flag, "");
   writeFileSync(`${flag}.calls`, "");
   const logfile = join(folder, "resumed.log");

@@ -84,11 +84,11 @@ it.for(["memory", "files"] as const)(
   "tells of a slow call among quick ones before the next slow one ends (%s)",
   async (output) => {
     const folder = temporaryFolder();
-    const [made, told] = [join(folder, "made"), join(folder, "told")];
+    const [made, reported] = [join(folder, "made"), join(folder, "told")];
     async function uneven(x: number) {
       appendFileSync(made, `${x} `);
       if (x === 150) await sleep(600);
-      while (x === 151 && !existsSync(told)) await sleep(10);
+      while (x === 151 && !existsSync(reported)) await sleep(10);
       if (x === 149) throw new Error("before the slow one");
       return x;
     }
@@ -102,7 +102,7 @@ it.for(["memory", "files"] as const)(
       onError: "continue",
     });
     for await (const call of run) {
-      if (call.index === 150) writeFileSync(told, "");
+      if (call.index === 150) writeFileSync(reported, "");
       if ("value" in call) expect(call.value).toBe(call.index);
     }
     expect(run.report).toMatchObject({ done: calls - 1, failed: 1, retried: 0 });

@@ -10,7 +10,7 @@ import { mapSite, temporaryFolder } from "./fixtures/map-site.js";
 const site = mapSite();
 const quiet = site.here;
 
-const told = async (x: number) => {
+const readContext = async (x: number) => {
   await new Promise((done) => setTimeout(done, 5));
   const { taskId, seed, attempt, outputDir, signal } = getTaskContext();
   return { x, taskId, seed, attempt, outputDir, aborted: signal.aborted };
@@ -18,7 +18,7 @@ const told = async (x: number) => {
 
 test("calls know their number, their seed and their folder; seeds follow from the run's", async () => {
   const outputDir = join(temporaryFolder(), "none");
-  const pmap = new ParallelMap(told, [10, 20, 30]);
+  const pmap = new ParallelMap(readContext, [10, 20, 30]);
   const first = await pmap.compute({ ...quiet(), output: "memory", seed: 7 });
   const again = await pmap.compute({ ...quiet(), output: "memory", seed: 7 });
   const other = await pmap.compute({ ...quiet(), output: "memory" });

@@ -69,8 +69,8 @@ test("interactive: false asks nothing, also on a terminal", async () => {
 
 test("with verbose what calls write stands on lines of its own, the bar below", async () => {
   const { screen } = await mapIn(temporaryFolder(), 'output: "memory", verbose: true');
-  const said = screen.filter((line) => line.startsWith("[f "));
-  expect(said.sort()).toEqual([0, 1, 2, 3, 4, 5].map((i) => `[f ${i}] working on ${i}`));
+  const output = screen.filter((line) => line.startsWith("[f "));
+  expect(output.sort()).toEqual([0, 1, 2, 3, 4, 5].map((i) => `[f ${i}] working on ${i}`));
   expect(screen.filter((line) => line.includes("|#")).at(-1)).toMatch(/^ 100%\|#+\| 6\/6 \[/);
 });
 

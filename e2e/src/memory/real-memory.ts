@@ -47,11 +47,11 @@ export class PeakWatch {
         this.pids.add(pid);
         this.peakWorkerBytes = Math.max(this.peakWorkerBytes, residentBytes(pid));
       }
-      this.#lookAtFolder(folder);
+      this.#checkFolder(folder);
     }, sampleMs);
   }
 
-  #lookAtFolder(folder: string): void {
+  #checkFolder(folder: string): void {
     const startedMs = performance.now();
     if (startedMs < this.#nextFolderMs) return;
     this.peakFolderBytes = Math.max(this.peakFolderBytes, folderBytes(folder));

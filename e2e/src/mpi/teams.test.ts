@@ -139,13 +139,13 @@ itInSoak("leaves a function the array that it has returned", async (context) => 
 
 it("tells who asks for ranks where there is no team", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
-  const told: string[] = [];
-  const onLog = ({ message }: { message: string }) => void told.push(message);
+  const reported: string[] = [];
+  const onLog = ({ message }: { message: string }) => void reported.push(message);
   await using client = await Client.connect(cluster, { onLog });
   await client.waitForWorkers(1);
   const stop = new AbortController();
   const future = client.submit(sumOfTeam, [1], { ranks: 2, signal: stop.signal });
-  await expect.poll(() => told.join()).toMatch(/there is none: start an MPICluster/);
+  await expect.poll(() => reported.join()).toMatch(/there is none: start an MPICluster/);
   stop.abort();
   await expect(future.result()).rejects.toThrow();
 });

@@ -19,8 +19,8 @@ it("runs programs of both kinds of clients", { timeout: 240_000 }, async (contex
     isWanted: ({ topic, ownCluster }) => chosen.includes(topic) && !ownCluster,
   });
   const odd = found.cases.filter((one) => one.verdict === "differs" && !explained(one));
-  const told = odd.map(({ topic, name, note }) => `${topic}: ${name}: ${note}`);
+  const reported = odd.map(({ topic, name, note }) => `${topic}: ${name}: ${note}`);
   // A string, because a failed test shows the words of a string and only the length of a list.
-  expect(told.join("\n")).toBe("");
+  expect(reported.join("\n")).toBe("");
   expect(found.caseCounts.same).toBeGreaterThan(40);
 });

@@ -122,9 +122,9 @@ describe.concurrent("where something is missing", () => {
     timeout: 300_000,
   }, async (context) => {
     await using site = await pythonSite(context, { python: "none" });
-    const said = await site.run(nobodyThere);
-    expect(said).toContain("No Python worker is connected, and there is no helper.");
-    expect(said).toContain("Start a Python worker (`dask worker`)");
+    const output = await site.run(nobodyThere);
+    expect(output).toContain("No Python worker is connected, and there is no helper.");
+    expect(output).toContain("Start a Python worker (`dask worker`)");
   });
 
   it("what workers cannot import fails, and the workers stay", {

@@ -8,7 +8,7 @@ import { programPath, startPythonCluster } from "./programs.js";
 
 const startMs = 90_000;
 const workMs = 300_000;
-const lookMs = 10;
+const pollMs = 10;
 /** Who did one of so many last steps is at work. */
 const lately = 12;
 /** The work goes on for this share of its steps while a kill is due, then waits for it. */
@@ -53,9 +53,9 @@ export async function killDuring(options: KillOptions): Promise<Survival> {
   const kills = killAll({ cluster, steps, total, signal: killing.signal }, options);
   const found = running.line("found", workMs);
   try {
-    const told = JSON.parse(await found);
+    const reported = JSON.parse(await found);
     killing.abort();
-    return { ...told, kills: await kills };
+    return { ...reported, kills: await kills };
   } finally {
     killing.abort();
     await kills.catch(() => {});
@@ -107,7 +107,7 @@ async function workerAtWork(
     if (made.length >= due && candidates.length > 0) {
       return candidates[Math.floor(random() * candidates.length)];
     }
-    await sleep(lookMs);
+    await sleep(pollMs);
   }
   return undefined;
 }

@@ -74,8 +74,8 @@ itInSoak(
       throw new RangeError("too far");
     }, []);
     await expect(failed.result()).rejects.toThrow("too far");
-    const told = await site.run(awaitsError, [String(failed.key)]);
-    expect(told).toBe("RangeError: too far RangeError True");
+    const reported = await site.run(awaitsError, [String(failed.key)]);
+    expect(reported).toBe("RangeError: too far RangeError True");
     // Held until now: what nobody wants is forgotten.
     failed.release();
   },

@@ -45,16 +45,16 @@ elif __name__ == "__main__":
 it("a worker is killed", { timeout: 300_000 }, async (context) => {
   await using site = await pythonSite(context, { python: "none" });
   await site.startWorkers(3, { nanny: false });
-  const said = await site.run(program, [site.home.file("opened-by")]);
-  expect(said).toBe("20100 20100");
+  const output = await site.run(program, [site.home.file("opened-by")]);
+  expect(output).toBe("20100 20100");
   expect(await site.workers()).toHaveLength(2);
 });
 
 it("the helper is killed", { timeout: 300_000 }, async (context) => {
   await using site = await pythonSite(context, { python: "own" });
   await site.startWorkers(2, { nanny: false });
-  const said = await site.run(program, [site.home.file("opened-by")]);
-  expect(said).toBe("20100 20100");
+  const output = await site.run(program, [site.home.file("opened-by")]);
+  expect(output).toBe("20100 20100");
   expect(await site.workers()).toHaveLength(2);
 });
 

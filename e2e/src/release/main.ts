@@ -10,7 +10,7 @@ import { npmEnvironment } from "../npm.js";
 import { pnpmCommand, publishablePackages } from "../packaging/tarballs.js";
 
 const { version } = readManifest("packages/acme");
-const say = (line: string) => process.stdout.write(`${line}\n`);
+const print = (line: string) => process.stdout.write(`${line}\n`);
 
 async function checkNpmPackages(): Promise<void> {
   const [file = "", ...pnpm] = pnpmCommand();
@@ -24,7 +24,7 @@ async function checkNpmPackages(): Promise<void> {
     const release = `${manifest.name}@${version}`;
     if (!all.includes(`+ ${release}`))
       throw new Error(`${release} would not be published:\n${all}`);
-    say(`would publish ${release}`);
+    print(`would publish ${release}`);
   }
 }
 
@@ -36,14 +36,14 @@ async function checkPythonDistributions(folder: string): Promise<void> {
   const built = readdirSync(folder).sort();
   if (built.join() !== files.join()) throw new Error(`expected ${files}, but ${built} were built`);
   await execa(python, ["-m", "twine", "check", "--strict", ...files], { cwd: folder });
-  for (const file of files) say(`would publish ${file}`);
+  for (const file of files) print(`would publish ${file}`);
 }
 
 const folder = mkdtempSync(join(tmpdir(), "acme-release-"));
 try {
   await checkNpmPackages();
   await checkPythonDistributions(folder);
-  say(`${version} is ready to publish; nothing was uploaded`);
+  print(`${version} is ready to publish; nothing was uploaded`);
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

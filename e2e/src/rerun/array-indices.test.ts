@@ -77,8 +77,8 @@ it("computes a range that is submitted during a run afterwards, and interrupts n
 
 it("names indices and sbatch's flags, and finds the run by its script", async () => {
   const { acme, submit } = arrayProject("5,7", "echo printed by $ID; test $ID = 5 || kill -9 $$");
-  const said = (await submit()).stderr.split("\n");
-  expect(said).toEqual([
+  const output = (await submit()).stderr.split("\n");
+  expect(output).toEqual([
     expect.stringMatching(
       /^acme: submitted indices 5,7 of job.sh; .* results job.sh; .* cancel job.sh$/,
     ),

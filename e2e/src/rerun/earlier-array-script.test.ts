@@ -32,9 +32,9 @@ function unpacked() {
 
 it("keeps the results, and from then on notices a variable that the release missed", async () => {
   const { submit } = unpacked();
-  const said = await submit({});
-  expect(said).toContain("indices 1-2 of job.sh have succeeded before");
-  expect(said).toMatch(/^acme: nothing was submitted: .*did not record OFFSET.*$/);
+  const output = await submit({});
+  expect(output).toContain("indices 1-2 of job.sh have succeeded before");
+  expect(output).toMatch(/^acme: nothing was submitted: .*did not record OFFSET.*$/);
   expect(await submit({ OFFSET: "20" })).toContain("are outdated: the variable OFFSET changed");
 });
 

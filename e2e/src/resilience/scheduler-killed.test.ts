@@ -71,8 +71,8 @@ it("is started again where it was, and its client and workers go on", async () =
   console.info(`a result ${tookMs} ms after the scheduler was killed`);
   // One second on a machine that does nothing else.
   expectFasterInSoak(tookMs, 10_000);
-  const { address, pid: told } = contactOf("killed") ?? {};
-  expect([address, told]).toEqual([before?.address, pid]);
+  const { address, pid: reported } = contactOf("killed") ?? {};
+  expect([address, reported]).toEqual([before?.address, pid]);
   watcher.kill("SIGTERM");
   expect((await watcher).exitCode).toBe(0);
   expect(contactOf("killed")).toBeUndefined();
@@ -145,12 +145,12 @@ itInSoak(
     await using site = await pythonSite(context, { insecure: true });
     await site.startWorkers(1, { nanny: false });
     const [pid] = childrenOf(site.scheduler.pid as number);
-    const said = site.run(pythonProgram, [`${pid}`]);
+    const output = site.run(pythonProgram, [`${pid}`]);
     // Workers of Dask end with their scheduler.
     await expect.poll(() => site.workers(), { timeout: startMs }).toEqual([]);
     await site.startWorkers(1, { nanny: false });
     const lost = "FutureCancelledError True";
-    expect(await said).toBe(["1", lost, lost, "cancelled True", "2"].join("\n"));
+    expect(await output).toBe(["1", lost, lost, "cancelled True", "2"].join("\n"));
   },
 );
 

@@ -7,8 +7,8 @@ import { skipWithReason } from "../skip-with-reason.js";
 import { itInSoak } from "../soak-mode.js";
 
 beforeEach((context) => {
-  const tells = "assert 'Pss_File' in open('/proc/self/smaps_rollup').read()";
-  if (spawnSync("python3", ["-c", tells]).status !== 0)
+  const probe = "assert 'Pss_File' in open('/proc/self/smaps_rollup').read()";
+  if (spawnSync("python3", ["-c", probe]).status !== 0)
     skipWithReason(context, "it needs python3, and a Linux that tells what processes share");
 });
 

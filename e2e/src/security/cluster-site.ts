@@ -14,7 +14,7 @@ export class ClusterSite implements AsyncDisposable {
   readonly name: string;
   readonly #running: Running[] = [];
   /** Everything that the commands wrote, as it came. */
-  said = "";
+  output = "";
 
   private constructor(name: string) {
     this.name = name;
@@ -49,7 +49,7 @@ export class ClusterSite implements AsyncDisposable {
   run(name: "scheduler" | "worker", ...args: string[]): Running {
     const running = command(name, args);
     running.all.on("data", (chunk: Buffer) => {
-      this.said += chunk.toString();
+      this.output += chunk.toString();
     });
     this.#running.push(running);
     return running;

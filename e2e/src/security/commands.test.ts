@@ -99,8 +99,8 @@ itInSoak("keys of the command line that others may read are used, but not in sil
   await using site = await ClusterSite.start("shown", "--port", "0", ...flags);
   await site.startWorkers(2, ...flags);
   const remedy = `\\(mode 604\\).* chmod 600 ${folder.file("key.pem")}`;
-  const told = site.said.match(new RegExp(`^acme-\\w+: WARNING: .*${remedy}`, "gm")) ?? [];
-  expect(told.map((line) => line.split(":")[0])).toEqual(["acme-scheduler", "acme-worker"]);
+  const reported = site.output.match(new RegExp(`^acme-\\w+: WARNING: .*${remedy}`, "gm")) ?? [];
+  expect(reported.map((line) => line.split(":")[0])).toEqual(["acme-scheduler", "acme-worker"]);
 });
 
 describe("dates", () => {
@@ -130,11 +130,11 @@ describe("dates", () => {
       ["early", 3 * hourMs, hourMs, /are valid from .*Correct its clock/],
     ]),
   )("certificates that are %s are refused, and made anew by the scheduler", async (...given) => {
-    const [name, aheadMs, forMs, said] = given;
+    const [name, aheadMs, forMs, output] = given;
     madeAhead(name, aheadMs, forMs);
     const worker = await command("worker", ["--cluster", name]);
-    expect([worker.exitCode, worker.stderr]).toEqual([1, expect.stringMatching(said)]);
-    expect((await program(`"${name}"`)).stdout).toMatch(said);
+    expect([worker.exitCode, worker.stderr]).toEqual([1, expect.stringMatching(output)]);
+    expect((await program(`"${name}"`)).stdout).toMatch(output);
     await using site = await ClusterSite.start(name, "--port", "0");
     await site.startWorkers(1);
   });
@@ -151,7 +151,7 @@ describe("credentials that do not fit", () => {
       expect.stringMatching(/belongs to another cluster/),
     ]);
     expect(other.schedulerPid).toBeDefined();
-    await expect.poll(() => site.said).toMatch(/closed the connection, .* another cluster/);
+    await expect.poll(() => site.output).toMatch(/closed the connection, .* another cluster/);
   });
 
   it("nobody comes in plaintext, and everybody is told why", async () => {
@@ -162,7 +162,7 @@ describe("credentials that do not fit", () => {
     expectFasterInSoak(Number(stdout.split(" ").at(-1)), 1000);
     const worker = await command("worker", [plain, "--nthreads", "1"]);
     expect([worker.exitCode, worker.stderr]).toEqual([78, expect.stringMatching(/write tls:/)]);
-    expect(site.said).toMatch(/it speaks no TLS; it must connect with tls:\/\//);
+    expect(site.output).toMatch(/it speaks no TLS; it must connect with tls:\/\//);
   });
 });
 
@@ -182,10 +182,12 @@ describe("--insecure", () => {
     await using site = await ClusterSite.start("open", "--port", "0", "--insecure");
     const { address } = site.directory.contact()!;
     expect(address).toMatch(/^tcp:\/\/127\.0\.0\.1:/);
-    await expect.poll(() => site.said).toMatch(/WARNING: Anyone who can reach tcp:.* can run code/);
+    await expect
+      .poll(() => site.output)
+      .toMatch(/WARNING: Anyone who can reach tcp:.* can run code/);
     await site.startWorkers(2);
     const warning = /the connection with tcp:\S+ is not encrypted/g;
-    expect(site.said.match(warning)).toHaveLength(1);
+    expect(site.output.match(warning)).toHaveLength(1);
     for (const target of ['"open"', `"${address}"`]) {
       const { stdout, stderr } = await program(target);
       expect(stdout).toBe("connected");

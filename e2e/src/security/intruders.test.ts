@@ -50,9 +50,9 @@ it("has lost nobody and taken nobody in, and says who was refused and why", asyn
     await site.ask<Map<string, unknown>>(ports[0]!.address, { op: "identity" }),
   );
   expect(JSON.stringify(clients ?? [])).not.toContain("intruder");
-  expect(site.said.match(/it speaks no TLS; it must connect with tls:\/\//g)).toHaveLength(3);
-  expect(site.said.match(/it speaks no TLS; it must connect with wss:\/\//g)).toHaveLength(3);
-  expect(site.said.match(/it has no certificate/g)).toHaveLength(6);
-  expect(site.said.match(/its certificate belongs to another cluster/g)).toHaveLength(6);
-  expect(site.said.match(/its certificate has expired/g)).toHaveLength(6);
+  expect(site.output.match(/it speaks no TLS; it must connect with tls:\/\//g)).toHaveLength(3);
+  expect(site.output.match(/it speaks no TLS; it must connect with wss:\/\//g)).toHaveLength(3);
+  expect(site.output.match(/it has no certificate/g)).toHaveLength(6);
+  expect(site.output.match(/its certificate belongs to another cluster/g)).toHaveLength(6);
+  expect(site.output.match(/its certificate has expired/g)).toHaveLength(6);
 });

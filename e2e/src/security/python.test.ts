@@ -58,5 +58,5 @@ it("shakes hands with Python's dask, and turns it away in plaintext", async (con
   expect([type, itsAddress]).toEqual(["Scheduler", address]);
   expect(refusal).not.toBe("none");
   expectFasterInSoak(seconds * 1_000, 1_000);
-  expect(site.said).toMatch(/it speaks no TLS; it must connect with tls:\/\//);
+  expect(site.output).toMatch(/it speaks no TLS; it must connect with tls:\/\//);
 });

@@ -31,14 +31,14 @@ afterAll(async () => {
 });
 
 /** What code in a job sees of its process, and what a program that it starts inherits. */
-async function look(executor: string): Promise<string> {
+async function inspectProcess(executor: string): Promise<string> {
   const { execFileSync } = await import("node:child_process");
   const environment = execFileSync("env", { encoding: "utf8" });
   return JSON.stringify([executor, process.argv, process.execArgv, process.env, environment]);
 }
 
 it.each(["thread", "process"] as const)("a task in a %s sees no secret", async (executor) => {
-  const seen = await client.submit(look, [executor], { executor }).result();
+  const seen = await client.submit(inspectProcess, [executor], { executor }).result();
   expect(seen).toContain("PATH");
   for (const secret of secrets) expect(seen).not.toContain(secret);
 });
@@ -57,8 +57,8 @@ it("no log has one, also when things go wrong", async () => {
   await expect(failing.result()).rejects.toThrow("on purpose");
   const worker = site.run("worker", "--cluster", "discreet", "--nthreads", "nonsense");
   await worker;
-  expect(site.said).toContain("refused");
-  for (const secret of secrets) expect(site.said).not.toContain(secret);
+  expect(site.output).toContain("refused");
+  for (const secret of secrets) expect(site.output).not.toContain(secret);
 });
 
 it("nothing that a program prints of its cluster or client has one", async () => {

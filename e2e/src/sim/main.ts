@@ -39,12 +39,12 @@ const report = runSeeds({
   mood: calm ? "calm" : restless ? "restless" : "usual",
   trace,
   keepGoing: values["keep-going"],
-  onFailure: tell,
+  onFailure: printFailure,
 });
 process.stdout.write(`${JSON.stringify(report)}\n`);
 if (report.failed.length > 0) process.exitCode = 1;
 
-function tell({ seed, message, cause }: RunError): void {
+function printFailure({ seed, message, cause }: RunError): void {
   const mood = calm ? " --calm" : restless ? " --restless" : "";
   const options = `${mood}${values.plant ? ` --plant ${values.plant}` : ""}`;
   const lines = [message, `replay: node e2e/dist/sim/main.js --seed ${seed}${options} --trace`];

@@ -55,16 +55,16 @@ export class PythonClient {
     const frames = [this.#world.unfolder.fold(tasks)];
     const expr_ser = new Serialized({ serializer: "pickle" }, frames);
     for (const key of desired) this.held.set(key, "pending");
-    this.say({ op: "update-graph", keys: desired.map(wireKey), expr_ser });
+    this.send({ op: "update-graph", keys: desired.map(wireKey), expr_ser });
   }
 
   release(keys: readonly TaskKey[]): void {
     for (const key of keys) this.held.delete(key);
-    this.say({ op: "client-releases-keys", keys: keys.map(wireKey) });
+    this.send({ op: "client-releases-keys", keys: keys.map(wireKey) });
   }
 
   /** Without a connection nothing is held, and so there is nothing to say. */
-  say(message: object): void {
+  send(message: object): void {
     this.#socket?.send([message]);
   }
 
@@ -84,7 +84,7 @@ export class PythonClient {
 
   close(): void {
     this.#isClosed = true;
-    this.say({ op: "close-client" });
+    this.send({ op: "close-client" });
   }
 
   // ---- scheduler

@@ -31,9 +31,9 @@ export function forgetShared({ pythonClients, scheduler }: World): string[] {
   for (const [name, { stored }] of variables) if (stored !== null) left.push(name);
   for (const client of left.length > 0 ? pythonClients : []) {
     for (const name of names) {
-      client.say({ op: "variable_delete", name });
+      client.send({ op: "variable_delete", name });
       // As often as it may have been opened.
-      for (let i = 0; i < 40; i++) client.say({ op: "queue_release", name });
+      for (let i = 0; i < 40; i++) client.send({ op: "queue_release", name });
     }
   }
   return left;
@@ -58,12 +58,13 @@ const actions: readonly Action[] = [
   setVariable,
   getVariable,
   ({ pythonRandom }, client) =>
-    client.say({ op: "variable_delete", name: pythonRandom.pick(names) }),
+    client.send({ op: "variable_delete", name: pythonRandom.pick(names) }),
   putItem,
   putItem,
   getItem,
   getItem,
-  ({ pythonRandom }, client) => client.say({ op: "queue_release", name: pythonRandom.pick(names) }),
+  ({ pythonRandom }, client) =>
+    client.send({ op: "queue_release", name: pythonRandom.pick(names) }),
   ({ pythonRandom }, client) =>
     client.ask({ op: "event_wait", name: pythonRandom.pick(names), timeout }),
   ({ pythonRandom }, client) =>
@@ -100,7 +101,7 @@ function getVariable({ pythonRandom: random }: World, client: PythonClient): voi
     const found = reply as WireMap | null;
     if (found?.get("type") !== "Future" || random.chance(0.2)) return;
     const [key, token] = [found.get("value"), found.get("token")];
-    client.say({ op: "variable-future-received-confirm", name, key, token });
+    client.send({ op: "variable-future-received-confirm", name, key, token });
   });
 }
 
@@ -117,7 +118,7 @@ function getItem({ pythonRandom: random }: World, client: PythonClient): void {
   client.ask({ op: "queue_get", name, timeout }, (reply) => {
     const found = reply as WireMap | null;
     if (found?.get?.("type") !== "Future" || random.chance(0.2)) return;
-    client.say({ op: "queue-future-release", name, key: found.get("value") });
+    client.send({ op: "queue-future-release", name, key: found.get("value") });
   });
 }
 

@@ -95,8 +95,8 @@ function awaitAnswers(world: World): void {
       if (open.length > 0) client.want(open.map((held) => held.key));
     }
     const stopMs = Math.min(clock.nowMs + 5_000, untilMs);
-    let look = 0;
-    const isDone = () => look++ % 16 === 0 && isAnswered(world);
+    let check = 0;
+    const isDone = () => check++ % 16 === 0 && isAnswered(world);
     if (clock.runUntil(stopMs, isDone)) return;
     if (isAnswered(world)) return;
     if (stopMs >= untilMs) throw new Error(`no answer: ${few(stillOpen(world))}`);

@@ -16,11 +16,11 @@ const seedsPerProcess = isSoak ? 25 : 6;
 const restlessSeeds = isSoak ? 15 : 4;
 
 /** What one process prints, and what it said about failures. */
-function simulate(...args: string[]): Promise<{ report: SeedsReport; said: string }> {
+function simulate(...args: string[]): Promise<{ report: SeedsReport; output: string }> {
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [main, ...args], (error, stdout, stderr) => {
       if (stdout === "") reject(new Error(stderr, { cause: error }));
-      else resolve({ report: JSON.parse(stdout) as SeedsReport, said: stderr });
+      else resolve({ report: JSON.parse(stdout) as SeedsReport, output: stderr });
     });
   });
 }
@@ -37,8 +37,8 @@ describe("the simulator", () => {
       ]),
       simulate(...count, "--from", String(seedsPerProcess)).then((usual) => [usual]),
     ]).then((both) => both.flat());
-    for (const { report, said } of runs) {
-      expect(report.failed, said).toEqual([]);
+    for (const { report, output } of runs) {
+      expect(report.failed, output).toEqual([]);
       expect(report.fewestTasks).toBeGreaterThanOrEqual(60);
       expect(report.fewestWorkers).toBeGreaterThanOrEqual(3);
       expect(report.fewestFaults).toBeGreaterThanOrEqual(5);
@@ -53,15 +53,15 @@ describe("the simulator", () => {
   it("does the same again for the same seeds", async () => {
     const args = ["--seeds", "2", "--from", "5000"];
     const [one, other] = await Promise.all([simulate(...args), simulate(...args)]);
-    expect(one.report.failed, one.said).toEqual([]);
+    expect(one.report.failed, one.output).toEqual([]);
     expect(other.report.hash).toBe(one.report.hash);
     const different = await simulate("--seeds", "2", "--from", "5100");
     expect(different.report.hash).not.toBe(one.report.hash);
   });
 
   itInSoak("runs without faults as well", async () => {
-    const { report, said } = await simulate("--seeds", "10", "--from", "6000", "--calm");
-    expect(report.failed, said).toEqual([]);
+    const { report, output } = await simulate("--seeds", "10", "--from", "6000", "--calm");
+    expect(report.failed, output).toEqual([]);
   });
 
   // The others take more seeds; `planted-main.js` tries them all.
@@ -69,9 +69,9 @@ describe("the simulator", () => {
     bug.quick ? [[bug.name, number] as const] : [],
   );
   it.each(firstInCi(1, quick))("notices that %s", { timeout: 200_000 }, async (_, number) => {
-    const { report, said } = await simulate("--plant", String(number), "--seeds", "60");
-    expect(report.failed, said).toHaveLength(1);
-    expect(said).toContain(`--plant ${number} --trace`);
+    const { report, output } = await simulate("--plant", String(number), "--seeds", "60");
+    expect(report.failed, output).toHaveLength(1);
+    expect(output).toContain(`--plant ${number} --trace`);
   });
 });
 

@@ -2,7 +2,7 @@
 // graph, says that it cannot be opened, or answers when nobody waits any more.
 import type { UnfoldedGraph } from "@acme/protocol";
 import { Pickled, type TaskKey } from "@acme/protocol";
-import type { Outbox, QuestionOrder, SchedulerEvent } from "@acme/scheduler/core";
+import type { Outbox, PythonRequestOrder, SchedulerEvent } from "@acme/scheduler/core";
 import type { Task } from "./catalogue.js";
 import { packNumbers, unpackNumbers } from "./payload.js";
 import type { Plan } from "./plan.js";
@@ -18,7 +18,7 @@ export class Unfolder {
   readonly #world: World;
   readonly #graphs: (readonly Task[])[] = [];
   /** Each scheduler counts its questions from one. */
-  readonly #open = new WeakMap<SimProcess, Map<number, QuestionOrder>>();
+  readonly #open = new WeakMap<SimProcess, Map<number, PythonRequestOrder>>();
 
   constructor(world: World) {
     this.#world = world;
@@ -36,12 +36,12 @@ export class Unfolder {
     const open = this.#open.get(process) ?? new Map();
     this.#open.set(process, open);
     for (const questionId of out.abandoned) open.delete(questionId);
-    for (const order of out.questions) {
-      open.set(order.questionId, order);
+    for (const order of out.pythonRequests) {
+      open.set(order.pythonRequestId, order);
       const isLate = !isCalm && random.chance(0.05);
       const afterMs = isLate ? random.between(2_000, 12_000) : random.skewed(1, 200);
       process.after(afterMs, () => {
-        if (open.get(order.questionId) === order) post(this.#answer(order));
+        if (open.get(order.pythonRequestId) === order) post(this.#answer(order));
       });
     }
     if (!out.asksHelper) return;
@@ -52,12 +52,12 @@ export class Unfolder {
     process.after(random.skewed(1, 500), () => post({ type: "helper-answered", ...answer }));
   }
 
-  #answer({ questionId, task }: QuestionOrder): SchedulerEvent {
+  #answer({ pythonRequestId, task }: PythonRequestOrder): SchedulerEvent {
     const { random, plan } = this.#world;
     const isCalm = plan.mood === "calm";
     if (task.type !== "unfold") throw new Error("nobody shuffles here");
     if (!isCalm && random.chance(0.2))
-      return { type: "question-failed", questionId, message: "died" };
+      return { type: "question-failed", pythonRequestId, message: "died" };
     const opened = ({ expr_ser }: typeof task.message) => {
       if (!isCalm && random.chance(0.03)) return { error: "cannot be opened" };
       const frame = expr_ser?.frames[0] as Uint8Array;
@@ -68,7 +68,7 @@ export class Unfolder {
     const { length } = task.behind;
     const behind =
       length === 0 ? [] : task.behind.slice(0, random.between(0, length + 1)).map(opened);
-    return { type: "materialized", questionId, graph: opened(task.message), behind };
+    return { type: "materialized", pythonRequestId, graph: opened(task.message), behind };
   }
 }
 

@@ -94,11 +94,16 @@ it("starts with nothing, ends with nothing, and tells what happens meanwhile", a
   await client.close();
   await jobs.close();
   const all = await events;
-  const said = all.map((event) => {
+  const output = all.map((event) => {
     if (event.type === "scale") return `scale ${event.jobs}`;
     return event.type === "worker" ? event.change : event.type;
   });
-  expect(said.filter((word) => word !== "job")).toEqual(["scale 1", "added", "scale 0", "removed"]);
+  expect(output.filter((word) => word !== "job")).toEqual([
+    "scale 1",
+    "added",
+    "scale 0",
+    "removed",
+  ]);
   const phases = all.flatMap((event) => (event.type === "job" ? [event.job.phase] : []));
   expect(phases[0]).toBe("submitting");
   for (const phase of ["queued", "up", "draining", "over"]) expect(phases).toContain(phase);

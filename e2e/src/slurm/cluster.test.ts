@@ -116,12 +116,12 @@ itInSoak("makes do with as many jobs as a site allows at once", async () => {
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "sbatch"), strictSbatch, { mode: 0o755 });
   vi.stubEnv("PATH", `${folder}:${process.env.PATH}`);
-  const said: string[] = [];
+  const output: string[] = [];
   const jobs = await start();
-  jobs.on("log", ({ text }) => said.push(text));
+  jobs.on("log", ({ text }) => output.push(text));
   await jobs.scale(8);
   expect(await queued()).toHaveLength(3);
-  expect(said.join("\n")).toContain("3 of 8 jobs are in the queue");
+  expect(output.join("\n")).toContain("3 of 8 jobs are in the queue");
   await jobs.waitForWorkers(3, { timeoutMs: 60_000 });
   writeFileSync(join(folder, "allowed"), "8");
   await jobs.scale(8);
@@ -138,8 +138,8 @@ itInSoak("says soon that a request can never run, and why", async () => {
   });
   expectFasterInSoak(performance.now() - beginMs, 10_000);
   // Whoever is connected to its scheduler waits for the same workers.
-  const said: string[] = [];
-  const client = await Client.connect(jobs, { onLog: ({ message }) => void said.push(message) });
+  const output: string[] = [];
+  const client = await Client.connect(jobs, { onLog: ({ message }) => void output.push(message) });
   await expect(client.waitForWorkers(1)).rejects.toMatchObject({
     code: "WORKERS_NOT_STARTED",
     message: expect.stringContaining("PartitionConfig"),
@@ -147,7 +147,10 @@ itInSoak("says soon that a request can never run, and why", async () => {
   const stop = new AbortController();
   const map = new ParallelMap((x: number) => x, [1]);
   const running = map.compute({ client, output: "memory", signal: stop.signal }).catch(() => {});
-  await vi.waitFor(() => expect(said.join()).toMatch(/none will come: .*PartitionConfig/), 10_000);
+  await vi.waitFor(
+    () => expect(output.join()).toMatch(/none will come: .*PartitionConfig/),
+    10_000,
+  );
   stop.abort();
   await running;
   await client.close();

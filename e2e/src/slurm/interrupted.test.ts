@@ -58,8 +58,8 @@ it.for([
     ...{ ...small, nWorkers: 1, walltime: "00:10:00", queue: "preempt" },
     ...(kind === "Python" && { python: { workers: 1, executable: pythonFor(context) } }),
   });
-  const said: string[] = [];
-  cluster.on("log", ({ text }) => said.push(text));
+  const output: string[] = [];
+  cluster.on("log", ({ text }) => output.push(text));
   await using client = await Client.connect(cluster);
   const path = join(folder, "simulation");
   writeFileSync(path, simulation);
@@ -74,5 +74,7 @@ it.for([
   const [result = ""] = await computing;
   expect(readFileSync(result, "latin1")).toContain("whole");
   if (ending !== "at its time limit") return;
-  await expect.poll(() => said.join(), { timeout: 30_000 }).toMatch(/time limit.*longer walltime/);
+  await expect
+    .poll(() => output.join(), { timeout: 30_000 })
+    .toMatch(/time limit.*longer walltime/);
 });

@@ -75,11 +75,11 @@ it("starts the larger job although the only small job dies just after its last c
 }, async () => {
   const memory = ["--mem-per-call", "300MB", "--max-mem", "700MB", "-w", "1"];
   const map = acme.run(...program, "-i", "400", "-s", "4", ...memory);
-  let said = "";
+  let output = "";
   map.stderr.on("data", (text) => {
-    said += text;
+    output += text;
   });
-  await expect.poll(() => said, { timeout: 60_000 }).toContain("runs again in a job with");
+  await expect.poll(() => output, { timeout: 60_000 }).toContain("runs again in a job with");
   // SLURM may have killed the job already.
   await execa("scancel", ["--full", "--signal=KILL", `${starts()[0]?.[2]}`], {
     env: farm.env,

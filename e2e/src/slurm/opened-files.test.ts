@@ -38,8 +38,10 @@ it("starts a worker with few files of the shared file system", async (context) =
   await cluster.scale(1);
   await cluster.waitForWorkers(1, { timeoutMs: 90_000 });
   const found = openedFiles(folder, [repositoryRoot, farm.env.ACME_HOME as string, homedir()]);
-  const { shared, opens, looks, elsewhere, programs } = found;
-  console.info(`${shared.length} files on the shared file system, ${opens} opens, ${looks} looks`);
+  const { shared, opens, lookups, elsewhere, programs } = found;
+  console.info(
+    `${shared.length} files on the shared file system, ${opens} opens, ${lookups} looks`,
+  );
   console.info(`${elsewhere} of the node's own, and ${programs}`);
   expect(shared.length).toBeGreaterThan(5);
   expect(shared.length).toBeLessThanOrEqual(mostFiles);

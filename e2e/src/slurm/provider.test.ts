@@ -32,8 +32,8 @@ it("asks for a worker per call if nobody says how many, and prints nothing if to
   const body = map("progress: false");
   const { stdout, stderr } = await runUserProgram(farm, "ParallelMap", body);
   expect([stdout, stderr]).toEqual(['["job"]', ""]);
-  const told = await runUserProgram(farm, "ParallelMap", map(""));
-  expect(told.stderr).toContain("asking for 6 workers in 8GBXS");
+  const reported = await runUserProgram(farm, "ParallelMap", map(""));
+  expect(reported.stderr).toContain("asking for 6 workers in 8GBXS");
 });
 
 it("runs on this machine where SLURM does not answer, or is not", async () => {

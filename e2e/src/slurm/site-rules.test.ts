@@ -58,8 +58,8 @@ it.for([[[]], [["--detach"]]])("fills whole nodes %j", { timeout }, async ([word
   );
   const cores = Number(await farm.run("sinfo", ["--noheader", "-p", "whole", "--format=%c"]));
   const { stderr, jobs, count } = await meet(2 * cores, ["-p", "whole", ...words]);
-  const told = `2 whole nodes in whole, with ${cores} workers per node`;
-  if (words.length === 0) expect(stderr).toContain(told);
+  const reported = `2 whole nodes in whole, with ${cores} workers per node`;
+  if (words.length === 0) expect(stderr).toContain(reported);
   expect([count, jobs[0]?.[0]]).toEqual([2, "meet"]);
 });
 

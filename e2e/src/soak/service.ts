@@ -56,8 +56,8 @@ export async function service(findings: Findings, options: SoakOptions): Promise
   await Promise.all(Array.from({ length: clients }, () => visit(url, untilMs, traffic)));
   clearInterval(sampler);
   const endedAtMs = await trouble;
-  tell(findings, traffic, { forMs, endedAtMs });
-  for (const [name, { points }] of memory) tellMemory(findings, name, points);
+  reportTraffic(findings, traffic, { forMs, endedAtMs });
+  for (const [name, { points }] of memory) reportMemory(findings, name, points);
   const health = (await (await fetch(`${url}/healthz`)).json()) as Record<string, unknown>;
   findings.note("health at the end", health);
   findings.check(health.ok === true && health.pending === 0, "the service is not well at the end");
@@ -108,7 +108,7 @@ async function makeTrouble(site: Site, forMs: number): Promise<number[]> {
   return endedAtMs;
 }
 
-function tell(
+function reportTraffic(
   findings: Findings,
   { tookMs, errors, wrong, left }: Traffic,
   { forMs, endedAtMs }: { readonly forMs: number; readonly endedAtMs: readonly number[] },
@@ -155,7 +155,7 @@ function sample(site: Site, memory: Map<string, Series>): void {
 const aliveIn = "what is alive in ";
 
 /** A process takes what memory there is before it collects its garbage: what is alive must be level. */
-function tellMemory(findings: Findings, name: string, points: readonly Point[]): void {
+function reportMemory(findings: Findings, name: string, points: readonly Point[]): void {
   const lowest = lowestPerMinute(points.slice(Math.floor(points.length / 4)));
   const { slope } = growthPerMinute(lowest);
   const peakMB = Math.round(Math.max(...points.map(([, value]) => value)));

@@ -110,7 +110,7 @@ export const executor = /CoarseGrainedExecutorBackend|YarnCoarseGrained/;
 export const worker = /--cluster \S*acme-spark-/;
 
 /** Whoever waits for results hears that Spark has ended, and where to read why. */
-export const tellsOfLostDriver: Use = async (cluster, client) => {
+export const reportsLostDriver: Use = async (cluster, client) => {
   const futures = client.map(slow, [range(100)]);
   const outcome = client.gather(futures).then(String, (error: Error) => error.message);
   await futures[0]?.result();
@@ -150,7 +150,7 @@ export async function runsUnderSubmit({ options }: SparkPlace): Promise<void> {
 }
 
 /** Where a machine has no node, the error says which machine, which path, and what to do. */
-export async function tellsOfMissingNode({ options }: SparkPlace): Promise<void> {
+export async function reportsMissingNode({ options }: SparkPlace): Promise<void> {
   const nodePath = "/opt/no-such-place/node";
   const cluster = await SparkCluster.start({ ...options, nodePath, nWorkers: 1 });
   const waiting = cluster.waitForWorkers(1, { timeoutMs: sparkMs });

@@ -260,7 +260,7 @@ const timeout = 900_000;
 
 test("every reader has the right elements, or the table says what to do", { timeout }, async () => {
   const rows = new Map<string, Map<string, string>>();
-  const untold: string[] = [];
+  const unreported: string[] = [];
   for (const [reader, read] of Object.entries(readers)) {
     const found = await read();
     for (const [at, content] of Object.values(contents).entries()) {
@@ -271,11 +271,11 @@ test("every reader has the right elements, or the table says what to do", { time
       // Of several types in a row the worst counts.
       if (now !== "right" || !cells.has(reader)) cells.set(reader, now);
       if (now === "cannot" && remedies[row]?.[reader] === undefined) {
-        untold.push(`${reader}, ${row}: ${JSON.stringify(found[at])}`);
+        unreported.push(`${reader}, ${row}: ${JSON.stringify(found[at])}`);
       }
     }
   }
-  expect(untold).toEqual([]);
+  expect(unreported).toEqual([]);
   const [start, end] = ["<!-- readers: begin -->\n\n", "\n<!-- readers: end -->"];
   const text = readFileSync(page, "utf8");
   const [before = "", rest = ""] = text.split(start);

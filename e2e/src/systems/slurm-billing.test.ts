@@ -87,9 +87,9 @@ async function runMap(scenario: Scenario, side: Side, folder: UserFolder): Promi
 
 async function advisedMemory(map: string, folder: UserFolder): Promise<string> {
   const held = `${map} --mem-per-call ${coreMemoryMib}MiB --job-option=--hold -o asked --detach`;
-  const said = (await folder.run(`${held} 2>&1 && acme cancel asked`)).join("\n");
-  const [, advised] = /2 cores instead of 1.*(--mem-per-call \S+) or less/.exec(said) ?? [];
-  expect(advised, said).toBeDefined();
+  const output = (await folder.run(`${held} 2>&1 && acme cancel asked`)).join("\n");
+  const [, advised] = /2 cores instead of 1.*(--mem-per-call \S+) or less/.exec(output) ?? [];
+  expect(advised, output).toBeDefined();
   return advised as string;
 }
 

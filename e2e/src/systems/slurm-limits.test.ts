@@ -29,11 +29,11 @@ async function expectAdvice(limits: AccountLimits, flags: string, advice: RegExp
   const account = `waits${Math.random().toString(36).slice(2, 8)}`;
   await site.addAccount(account, limits);
   const folder = new UserFolder(site.shell);
-  const said = await folder.run(`${map} --account ${account} ${flags} --detach 2>&1`);
+  const output = await folder.run(`${map} --account ${account} ${flags} --detach 2>&1`);
   const status = async () => (await folder.attempt("acme results out 2>&1")).stdout;
   await expect.poll(status, patiently).toMatch(advice);
   await folder.run("acme cancel out");
-  return said.join("\n");
+  return output.join("\n");
 }
 
 it("says that the budget is spent", slow, async () => {
@@ -43,12 +43,12 @@ it("says that the budget is spent", slow, async () => {
 
 it("says that a job above the limit per user never starts", slow, async () => {
   const limits = { qos: ["MaxTRESPerUser=cpu=2"] };
-  const said = await expectAdvice(
+  const output = await expectAdvice(
     limits,
     "--cpus-per-call 4",
     /QOSMaxCpuPerUserLimit.*never starts/s,
   );
-  expect(said).toMatch(/needs 4 cores, .* allows 2 cores per user/);
+  expect(output).toMatch(/needs 4 cores, .* allows 2 cores per user/);
 });
 
 it.for([

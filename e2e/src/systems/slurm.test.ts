@@ -43,8 +43,8 @@ it("tells everybody who waits why no job will ever run", async () => {
   const request = { ...small, queue: "16GBS", walltime: "10:00:00", nWorkers: 2 };
   const cluster = await SLURMCluster.start(request);
   const beginMs = performance.now();
-  const said: string[] = [];
-  const onLog = ({ message }: { message: string }) => void said.push(message);
+  const output: string[] = [];
+  const onLog = ({ message }: { message: string }) => void output.push(message);
   const client = await Client.connect({ name: cluster.name }, { onLog });
   const stop = new AbortController();
   const map = new ParallelMap((x: number) => x, [1]);
@@ -55,7 +55,7 @@ it("tells everybody who waits why no job will ever run", async () => {
   const refusal = { code: "WORKERS_NOT_STARTED", message: why };
   await expect(cluster.waitForWorkers(1)).rejects.toMatchObject(refusal);
   await expect(client.waitForWorkers(1)).rejects.toMatchObject(refusal);
-  await vi.waitFor(() => expect(said).toContainEqual(why), 15_000);
+  await vi.waitFor(() => expect(output).toContainEqual(why), 15_000);
   expect(performance.now() - beginMs).toBeLessThan(15_000);
   stop.abort();
   await running;

@@ -7,10 +7,10 @@ import {
   endsWithProgram,
   executor,
   infersAsLocally,
+  reportsLostDriver,
+  reportsMissingNode,
   scalesUpAndDown,
   survives,
-  tellsOfLostDriver,
-  tellsOfMissingNode,
   worker,
 } from "../spark/contract.js";
 import { type SparkPlace, sparkMs } from "../spark/place.js";
@@ -42,7 +42,7 @@ export function itHoldsOnSpark(start: () => Promise<SparkPlace>): () => SparkPla
     "replaces a lost executor": survives(executor),
     "replaces a lost worker": survives(worker),
     "grows and shrinks": scalesUpAndDown,
-    "says that the Spark driver is gone": tellsOfLostDriver,
+    "says that the Spark driver is gone": reportsLostDriver,
   };
   for (const [title, holds] of Object.entries(onCluster)) {
     it(title, { timeout: sparkMs }, async () => {
@@ -52,7 +52,7 @@ export function itHoldsOnSpark(start: () => Promise<SparkPlace>): () => SparkPla
   }
   it("ends with its program", { timeout: sparkMs }, () => endsWithProgram(place));
   it("says what to do where there is no node", { timeout: sparkMs }, () =>
-    tellsOfMissingNode(place),
+    reportsMissingNode(place),
   );
   return () => place;
 }

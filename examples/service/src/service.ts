@@ -65,17 +65,17 @@ export async function createService(
     const parts = client.map(countPrimes, lists, { signal: leaving(reply) });
     reply.hijack();
     reply.raw.writeHead(200, { "content-type": "text/event-stream" });
-    const say = (event: object) => reply.raw.write(`data: ${JSON.stringify(event)}\n\n`);
+    const sendEvent = (event: object) => reply.raw.write(`data: ${JSON.stringify(event)}\n\n`);
     let done = 0;
     let primes = 0;
     try {
       for await (const part of asCompleted(parts)) {
         primes += await part.result();
         done += 1;
-        say({ done, of: parts.length, primes });
+        sendEvent({ done, of: parts.length, primes });
       }
     } catch (error) {
-      say({ error: (error as Error).message });
+      sendEvent({ error: (error as Error).message });
     }
     reply.raw.end();
   });

@@ -6,7 +6,7 @@ import type { DebugFlags, LogFlags } from "./call-options.js";
 import { MapUsageError } from "./errors.js";
 import { runFolderOf } from "./sbatch/run-folders.js";
 
-const tell = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
+const printMessage = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
 /**
  * Finds the call that a command means, and its name in messages.
@@ -35,7 +35,7 @@ async function findCall(typed: string, number: number | undefined, { index, name
   }
   // The user may have taken the number for an index.
   if (number !== undefined && number !== found.index)
-    tell(`call ${number} is index ${found.index}; --index selects by index`);
+    printMessage(`call ${number} is index ${found.index}; --index selects by index`);
   return { folder, id: found.id, call: `index ${found.index}` };
 }
 
@@ -51,10 +51,10 @@ export async function logCommand(
     last = text;
     process.stdout.write(text);
   };
-  const onWaiting = () => tell(`${call} has an empty log so far; waiting`);
+  const onWaiting = () => printMessage(`${call} has an empty log so far; waiting`);
   const outcome = await readCallLog(folder, id, { ...flags, onOutput, onWaiting });
   if (last !== "" && !last.endsWith("\n")) process.stdout.write("\n");
-  tell(`${call} ${outcomeText(outcome, last !== "")}`);
+  printMessage(`${call} ${outcomeText(outcome, last !== "")}`);
   if (outcome.error !== undefined) process.stdout.write(`${outcome.error}\n`);
 }
 
@@ -85,8 +85,8 @@ export async function debugCommand(
   const { folder, id, call } = await findCall(typed, number, flags);
   // Resolve a relative path now, because the call executes in the run's working directory.
   const python = flags.python?.includes("/") ? resolve(flags.python) : flags.python;
-  const options = { ...flags, python, tell, handOverTerminal };
+  const options = { ...flags, python, tell: printMessage, handOverTerminal };
   const { state, text } = await debugCall(folder, id, options);
-  tell(state === "returned" ? `${call} returned ${text}` : `${call} failed: ${text}`);
+  printMessage(state === "returned" ? `${call} returned ${text}` : `${call} failed: ${text}`);
   return state === "returned" ? 0 : 1;
 }

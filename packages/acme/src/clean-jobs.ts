@@ -12,7 +12,7 @@ interface CleanOptions {
   readonly cluster: string | undefined;
   /** Whether to skip the confirmation. */
   readonly isSure: boolean;
-  readonly tell: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 /**
@@ -20,7 +20,7 @@ interface CleanOptions {
  *
  * @throws UsageError for a cluster without jobs; NoQueueError, CommandError, BatchOutputError
  */
-export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promise<boolean> {
+export async function cleanJobs({ cluster, isSure, print }: CleanOptions): Promise<boolean> {
   const all = await listedJobs();
   const chosen = all.filter((job) =>
     cluster === undefined ? job.owner === "gone" : job.cluster === cluster,
@@ -29,13 +29,13 @@ export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promis
     if (cluster !== undefined) throw new UsageError(noJobs(cluster, all));
     const others =
       all.length > 0 ? ` ${countText(all)} of clusters that may still be running were kept.` : "";
-    tell(`No orphaned jobs.${others}\n`);
+    print(`No orphaned jobs.${others}\n`);
     return true;
   }
-  tell(jobsText(chosen));
-  if (!isSure && !(await isWanted(chosen, tell))) return false;
+  print(jobsText(chosen));
+  if (!isSure && !(await isWanted(chosen, print))) return false;
   await cancelJobs(chosen);
-  for (const { name, cluster: owner } of chosen) tell(`cancelled ${name} of ${owner}\n`);
+  for (const { name, cluster: owner } of chosen) print(`cancelled ${name} of ${owner}\n`);
   return true;
 }
 
@@ -47,10 +47,10 @@ function noJobs(cluster: string, all: readonly ListedJobs[]): string {
 
 async function isWanted(
   jobs: readonly ListedJobs[],
-  tell: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<boolean> {
   if (process.stdin.isTTY !== true) {
-    tell("Nothing was cancelled: confirmation needs a terminal. Use --yes to skip it.\n");
+    print("Nothing was cancelled: confirmation needs a terminal. Use --yes to skip it.\n");
     return false;
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
@@ -60,7 +60,7 @@ async function isWanted(
   } finally {
     terminal.close();
   }
-  tell("Nothing was cancelled.\n");
+  print("Nothing was cancelled.\n");
   return false;
 }
 

@@ -8,7 +8,7 @@ import { CommanderError } from "commander";
 import type { MapOutcome } from "./map-command.js";
 import { type Actions, program } from "./program.js";
 
-const tell = (text: string): void => void process.stderr.write(text);
+const print = (text: string): void => void process.stderr.write(text);
 
 function give({ lines, exitCode }: MapOutcome): void {
   for (const line of lines) process.stdout.write(`${line}\n`);
@@ -88,8 +88,8 @@ const actions: Actions = {
     const { printRows } = await import("./results-rows.js");
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
-      await printRows(folder, flags, tell);
-    else give(await resultsCommand(folder, flags, tell, typed));
+      await printRows(folder, flags, print);
+    else give(await resultsCommand(folder, flags, print, typed));
     process.exitCode ||= waited;
   },
 
@@ -102,7 +102,7 @@ const actions: Actions = {
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
     const [one, several] = fromScript ? ["index is", "indices are"] : ["call is", "calls are"];
     const ended = `${done} of ${calls} ${calls === 1 ? one : several} done`;
-    tell(`acme: the run ${state} and has no jobs; ${ended}\n`);
+    print(`acme: the run ${state} and has no jobs; ${ended}\n`);
   },
 
   async log(folder, call, flags) {
@@ -127,8 +127,8 @@ const actions: Actions = {
     const { runsText } = await import("./run-list.js");
     const runs = await listRuns({ limit: all ? Number.POSITIVE_INFINITY : undefined });
     if (json) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
-    else if (runs.length > 0) tell(runsText(runs));
-    else tell(`There are no runs. ${commandText("acme")} map starts one.\n`);
+    else if (runs.length > 0) print(runsText(runs));
+    else print(`There are no runs. ${commandText("acme")} map starts one.\n`);
   },
 
   async serve({ fd }) {
@@ -171,12 +171,12 @@ const actions: Actions = {
     const { jobsText, listedJobs } = await import("./jobs.js");
     const jobs = await listedJobs();
     if (json) process.stdout.write(`${JSON.stringify(jobs, null, 2)}\n`);
-    else tell(jobs.length > 0 ? jobsText(jobs) : "None of your clusters has jobs in the queue.\n");
+    else print(jobs.length > 0 ? jobsText(jobs) : "None of your clusters has jobs in the queue.\n");
   },
 
   async cleanJobs(cluster, { yes = false }) {
     const { cleanJobs } = await import("./clean-jobs.js");
-    const wasDone = await cleanJobs({ cluster, isSure: yes, tell });
+    const wasDone = await cleanJobs({ cluster, isSure: yes, print });
     if (!wasDone) process.exitCode = 1;
   },
 
@@ -200,17 +200,17 @@ try {
 async function pointToHiddenRuns(): Promise<void> {
   if (!["results", "cancel", "log", "debug"].includes(process.argv[2] ?? "")) return;
   const text = await (await import("./sbatch/run-folders.js")).hiddenRunsText();
-  if (text !== undefined) tell(`acme: ${text}\n`);
+  if (text !== undefined) print(`acme: ${text}\n`);
 }
 
 /** Prints an expected error and sets the exit code. Rethrows programming errors. */
 async function reportError(error: unknown): Promise<void> {
   const { isAcmeError } = await import("@acme/protocol");
   if (isAcmeError(error)) {
-    tell(`acme: ${error.message}\n`);
+    print(`acme: ${error.message}\n`);
     process.exitCode = ["MAP_USAGE", "BAD_ARGUMENT"].includes(error.code) ? 2 : 1;
   } else if (error instanceof Error && "code" in error && error.code === "disk-full") {
-    tell(
+    print(
       `acme: ${error.message}. The container is a copy, so writing it needs room for all results\n`,
     );
     process.exitCode = 1;

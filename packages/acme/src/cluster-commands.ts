@@ -5,7 +5,7 @@ import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
-import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
+import { inspectCluster, listedClusters, listText, unnamedCluster } from "./cluster-list.js";
 import { DashboardReader } from "./dashboard-reader.js";
 import type { ConnectFlags } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
@@ -13,22 +13,22 @@ import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
 
-const tell = (text: string): void => void process.stderr.write(text);
+const print = (text: string): void => void process.stderr.write(text);
 
 export async function envCommand(name: string): Promise<void> {
   const cluster = openRunningCluster(name);
   process.stdout.write(exportLines(pythonEnvironment(cluster)));
   // Warn if the scheduler is down, because a Dask client would retry for 30 s and fail without naming the
   // cluster. This is not an error, since the scheduler may still be starting.
-  const { state } = await lookAtCluster(name);
-  if (state === "stale") tell(`acme: ${nobodyAnswers(cluster).message}\n`);
+  const { state } = await inspectCluster(name);
+  if (state === "stale") print(`acme: ${nobodyAnswers(cluster).message}\n`);
 }
 
 export async function listCommand({ json }: { json?: boolean }): Promise<void> {
   const clusters = await listedClusters();
   if (json) process.stdout.write(`${JSON.stringify(clusters, null, 2)}\n`);
-  else if (clusters.length > 0) tell(listText(clusters));
-  else tell(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
+  else if (clusters.length > 0) print(listText(clusters));
+  else print(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
 }
 
 export async function statusCommand(
@@ -42,10 +42,10 @@ export async function statusCommand(
   const { link } = dashboard;
   if (json) process.stdout.write(`${JSON.stringify({ ...numbers, link }, null, 2)}\n`);
   else {
-    tell(statusText(numbers));
+    print(statusText(numbers));
     process.stdout.write(`${link}\n`);
     const way = wayToDashboard(dashboard);
-    if (way !== null) tell(`${way}\n`);
+    if (way !== null) print(`${way}\n`);
   }
 }
 
@@ -57,7 +57,7 @@ export async function topCommand(
   const name = given ?? (await unnamedCluster("top"));
   const isScreen = process.stdout.isTTY === true && process.env.TERM !== "dumb";
   if (once || !isScreen) process.stdout.write(await topOnce(name));
-  else tell(await topOnScreen(name, stoppedBySignals()));
+  else print(await topOnScreen(name, stoppedBySignals()));
 }
 
 export async function connectCommand(
@@ -71,7 +71,7 @@ export async function connectCommand(
   // Imported lazily, because loading execa would slow down the other commands in this file.
   const { openTunnel } = await import("./tunnel.js");
   const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
-  tell(
+  print(
     `The cluster ${name} of ${target} is now available as ${localName}, at ${tunnel.address}.\n` +
       `JavaScript: Client.connect({ name: "${localName}" })\n` +
       `Python:     eval "$(${commandText("acme")} env ${localName})"\n` +
@@ -80,9 +80,9 @@ export async function connectCommand(
   );
   // Every user of this machine can connect to the local end of the tunnel.
   const warning = plaintextWarning(tunnel.address);
-  if (warning !== undefined) tell(`WARNING: ${warning}\n`);
+  if (warning !== undefined) print(`WARNING: ${warning}\n`);
   const code = await tunnel.ended;
   await tunnel.close();
-  tell(signal.aborted ? "The tunnel is closed.\n" : `ssh ended with code ${code}.\n`);
+  print(signal.aborted ? "The tunnel is closed.\n" : `ssh ended with code ${code}.\n`);
   process.exitCode = signal.aborted ? 0 : 1;
 }

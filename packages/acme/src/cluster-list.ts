@@ -19,11 +19,11 @@ export interface ListedCluster {
 }
 
 export function listedClusters(): Promise<ListedCluster[]> {
-  return Promise.all(listClusters().map(lookAtCluster));
+  return Promise.all(listClusters().map(inspectCluster));
 }
 
 /** Checks the state of a cluster, whose directory must exist. */
-export async function lookAtCluster(name: string): Promise<ListedCluster> {
+export async function inspectCluster(name: string): Promise<ListedCluster> {
   let cluster: RunningCluster;
   try {
     cluster = openRunningCluster(name);

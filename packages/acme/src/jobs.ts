@@ -5,7 +5,7 @@ import { type LiveRun, liveRuns, type UnendedRun, unendedRuns } from "@acme/clie
 import { type Contact, clustersFolder, listClusters } from "@acme/credentials";
 import { homeOfJobs, type QueuedJobs, queuedJobs } from "@acme/jobqueue";
 import { isAcmeError } from "@acme/protocol";
-import { type ListedCluster, lookAtCluster } from "./cluster-list.js";
+import { inspectCluster, type ListedCluster } from "./cluster-list.js";
 import { NoQueueError } from "./errors.js";
 import { openRunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
@@ -30,7 +30,7 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   const known = new Set(listClusters());
   const names = [...new Set(jobs.map(directoryOf))].filter((name) => known.has(name));
   const clusters = await Promise.all(
-    names.map(async (name) => ({ ...(await lookAtCluster(name)), ...processOf(name) })),
+    names.map(async (name) => ({ ...(await inspectCluster(name)), ...processOf(name) })),
   );
   const attached = clusters.length === 0 ? [] : await liveRuns();
   const listed: ListedJobs[] = [];

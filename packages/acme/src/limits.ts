@@ -43,8 +43,8 @@ export const commandLimits = Object.freeze({
   servedProgressMs: 200,
   parentMs: 1_000,
   /** How often `acme serve` polls a run, and the largest fraction of its time that polling may take. */
-  servedLookMs: 2_000,
-  servedLookShare: 0.1,
+  servePollMs: 2_000,
+  servePollShare: 0.1,
   /**
    * The maximum number of pickle bytes in one output line of `acme serve`, and the size in bytes at which a
    * batch of values is full.

@@ -8,8 +8,8 @@ import { readInputs } from "./map-inputs.js";
 import { readShape, splitWords } from "./map-words.js";
 
 const warn = (message: string) => expect.fail(message);
-const list = (text: string, keepsTexts = false, tell: (message: string) => void = warn) => {
-  const [read] = readInputs([{ text, isShared: false }], { keepsTexts, warn: tell });
+const list = (text: string, keepsTexts = false, print: (message: string) => void = warn) => {
+  const [read] = readInputs([{ text, isShared: false }], { keepsTexts, warn: print });
   expect(read).toBeInstanceOf(Each);
   return (read as Each<unknown>).values;
 };
@@ -78,10 +78,10 @@ it("reads files as editors, Excel and Windows save them", () => {
     expect(list(`@${fileWith("l.txt", content)}`)).toEqual(["sub-01", 3]);
   }
   expect(list(fileWith("v.JSON", Buffer.from('\ufeff["ü"]\r\n', "utf16le")))).toEqual(["ü"]);
-  const told: string[] = [];
+  const reported: string[] = [];
   const old = fileWith("old.txt", Buffer.from("Jos\xe9\nAnna", "latin1"));
-  expect(list(`@${old}`, true, (message) => void told.push(message))).toEqual(["José", "Anna"]);
-  expect(told).toEqual([
+  expect(list(`@${old}`, true, (message) => void reported.push(message))).toEqual(["José", "Anna"]);
+  expect(reported).toEqual([
     expect.stringContaining('read as Windows-1252, so that line 1 says "José"'),
   ]);
   expect(() => list(`@${fileWith("empty.txt", "\ufeff\r\n")}`)).toThrow("empty.txt is empty");
@@ -98,16 +98,16 @@ it.each([
   ["2024-01,2024-02", false],
   ["sub-1,sub-2", false],
 ])("warns that %s may be sbatch's list of indices: %s", (text, warns) => {
-  const told: string[] = [];
-  list(text, true, (message) => void told.push(message));
-  expect(told).toEqual(warns ? [expect.stringContaining("sbatch's form is not read")] : []);
+  const reported: string[] = [];
+  list(text, true, (message) => void reported.push(message));
+  expect(reported).toEqual(warns ? [expect.stringContaining("sbatch's form is not read")] : []);
 });
 
 it("warns about a list file that is given without @", () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const file = fileWith("subjects.txt", "a\nb\n");
-  expect(list(file, true, (message) => void told.push(message))).toEqual([file]);
-  expect(told).toEqual([
+  expect(list(file, true, (message) => void reported.push(message))).toEqual([file]);
+  expect(reported).toEqual([
     `--input ${file} makes one call, with that name; @${file} gives its lines`,
   ]);
   expect(list("nothere.txt")).toEqual(["nothere.txt"]);
@@ -120,9 +120,9 @@ it("reads the rows of tables, as text for programs", () => {
     { participant_id: "012", age: Number.NaN },
   ]);
   expect(list(table, true)?.[1]).toEqual({ participant_id: "012", age: "n/a" });
-  const told: string[] = [];
-  expect(list(`@${table}`, true, (message) => void told.push(message))).toHaveLength(3);
-  expect(told[0]).toMatch(/without @ it is a table/);
+  const reported: string[] = [];
+  expect(list(`@${table}`, true, (message) => void reported.push(message))).toHaveLength(3);
+  expect(reported[0]).toMatch(/without @ it is a table/);
   expect(() => list("scan.csv")).toThrow(
     /cannot be read: .*; if the name itself is .*\["scan.csv"\]/,
   );
@@ -213,10 +213,10 @@ it("splits a program's line into words, and nothing else", () => {
 
 /** The values of one input, and the warnings about them. */
 function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
-  const told: string[] = [];
-  const all = { keepsTexts: false, warn: (line: string) => void told.push(line), ...rules };
+  const reported: string[] = [];
+  const all = { keepsTexts: false, warn: (line: string) => void reported.push(line), ...rules };
   const [read] = readInputs([{ text, isShared: false }], all);
-  return { values: (read as Each<unknown>).values, told: told.join("\n") };
+  return { values: (read as Each<unknown>).values, told: reported.join("\n") };
 }
 
 it("gives a function numbers only if they still tell the values apart", () => {

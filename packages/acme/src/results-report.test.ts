@@ -14,7 +14,7 @@ beforeEach(() => {
 
 const quiet = { debug: true, progress: false, logfile: false } as const;
 
-async function told(flags: Parameters<typeof resultsCommand>[1] = {}): Promise<string> {
+async function outputOf(flags: Parameters<typeof resultsCommand>[1] = {}): Promise<string> {
   let text = "";
   const { lines } = await resultsCommand(folder, flags, (more) => {
     text += more;
@@ -25,17 +25,19 @@ async function told(flags: Parameters<typeof resultsCommand>[1] = {}): Promise<s
 test("the summary lists a run's inputs, and tidy removes its result files", async () => {
   const age = (subject: string, days: number) => subject.length * days;
   await new ParallelMap(age, ["s01", "s02", "Jürgen"], 7).compute({ ...quiet, outputDir: folder });
-  expect(await told()).toMatch(/inputs +subject: s01, s02, Jürgen\n +days: 7\ndone +3 \(100 %\)/);
-  const { inputs } = JSON.parse(await told({ json: true }));
+  expect(await outputOf()).toMatch(
+    /inputs +subject: s01, s02, Jürgen\n +days: 7\ndone +3 \(100 %\)/,
+  );
+  const { inputs } = JSON.parse(await outputOf({ json: true }));
   expect([inputs.subject[2], inputs.days[2]]).toEqual(["Jürgen", 7]);
-  expect(await told({ tidy: true })).toMatch(/^tidied: 3 files removed.*age\.h5/);
-  expect(await told({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
+  expect(await outputOf({ tidy: true })).toMatch(/^tidied: 3 files removed.*age\.h5/);
+  expect(await outputOf({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
 });
 
 test("tidy says to keep the payload when a result is not whole in the container", async () => {
   const tags = (count: number) => (count === 1 ? new Set(["a"]) : count);
   await new ParallelMap(tags, [0, 1, 2]).compute({ ...quiet, outputDir: folder });
-  expect(await told({ tidy: true })).toMatch(
+  expect(await outputOf({ tidy: true })).toMatch(
     /^tidied: 2 files removed, keep tags_payload: it holds 1 result that HDF5 cannot store whole\n/,
   );
 });
@@ -44,7 +46,7 @@ test("the fields of a destructured argument are listed by name", async () => {
   const dose = ({ subject, mg }: { subject: string; mg: number }) => subject.length * mg;
   const given = { subject: each(["s01", "s2"]), mg: 5 };
   await new ParallelMap(dose, given).compute({ ...quiet, outputDir: folder });
-  expect(await told()).toMatch(/inputs +mg: 5\n +subject: s01, s2\n/);
+  expect(await outputOf()).toMatch(/inputs +mg: 5\n +subject: s01, s2\n/);
 });
 
 test("a container that refers to files says so, and warns when some are gone", async () => {
@@ -56,10 +58,13 @@ test("a container that refers to files says so, and warns when some are gone", a
   };
   const options = { ...quiet, outputDir: folder, resultShape: [null, 2] };
   await new ParallelMap(wave, [1, 2, 3]).compute(options);
-  expect(await told()).not.toContain("links to");
+  expect(await outputOf()).not.toContain("links to");
   copyFileSync(`${container}.links`, container);
-  expect(await told()).toContain("--consolidate");
+  expect(await outputOf()).toContain("--consolidate");
   rmSync(join(folder, "wave_payload", "wave_1.h5"));
-  expect(await told()).toContain("missing (1)");
-  expect(JSON.parse(await told({ json: true }))).toMatchObject({ holdsResults: false, lost: 1 });
+  expect(await outputOf()).toContain("missing (1)");
+  expect(JSON.parse(await outputOf({ json: true }))).toMatchObject({
+    holdsResults: false,
+    lost: 1,
+  });
 });

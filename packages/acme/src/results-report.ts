@@ -49,7 +49,7 @@ export async function resultsCommand(
     tidy: tidies,
     report,
   }: ResultsFlags,
-  tell: (text: string) => void,
+  print: (text: string) => void,
   typed = folder,
 ): Promise<MapOutcome> {
   if (report !== undefined) {
@@ -57,27 +57,27 @@ export async function resultsCommand(
     return { lines: [await writeReport(folder, { name, file })], exitCode: 0 };
   }
   await updateContainer(folder, { name });
-  if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
+  if (consolidates) print(`consolidated ${await consolidate(folder, { name })}\n`);
   const tidied = tidies ? await tidy(folder, { name }) : undefined;
   const preview = json ? undefined : await previewRun(folder, { name });
   const run = preview?.run ?? (await describeRun(folder, { name }));
-  if (tidied !== undefined) tell(tidiedText(tidied.removed, run));
+  if (tidied !== undefined) print(tidiedText(tidied.removed, run));
   const checked = verifies ? await verify(folder, { name }) : undefined;
   const isWhole = checked?.ok ?? true;
   const exitCode = isWhole ? 0 : 1;
   if (preview === undefined) {
-    const { paths: _paths, ...facts } = run;
-    const all = checked === undefined ? facts : { ...facts, verified: checked };
+    const { paths: _paths, ...fields } = run;
+    const all = checked === undefined ? fields : { ...fields, verified: checked };
     return { lines: [JSON.stringify(all, null, 2)], exitCode };
   }
   const words = [typed, ...(name === undefined ? [] : ["--name", name])];
-  tell(runText(preview, words.map(shellQuote).join(" ")));
+  print(runText(preview, words.map(shellQuote).join(" ")));
   if (checked !== undefined) {
     const { problems } = checked;
     const shown = problems.slice(0, commandLimits.problemsShown).map(({ text }) => `  ${text}\n`);
     const more = problems.length - shown.length;
     const all = `verified: ${verifiedText(checked.checked, run)}, ${counted(problems.length, "problem")}\n`;
-    tell(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
+    print(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
   }
   return { lines: paths ? run.paths : [], exitCode };
 }
@@ -125,7 +125,7 @@ function runText(preview: RunPreview, words: string): string {
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
-  const hints = warningsText(run) + adviceText(run, words) + lookText(run, words);
+  const hints = warningsText(run) + adviceText(run, words) + inspectHint(run, words);
   return [linesText(rows), firstRowsText(preview), failuresText(run), hints]
     .filter(Boolean)
     .join("\n");
@@ -359,7 +359,7 @@ function repeatText({ detached }: RunDescription): string {
   return `to compute the rest: repeat your ${commandText("acme")} sbatch command${how}\n`;
 }
 
-function lookText(run: RunDescription, words: string): string {
+function inspectHint(run: RunDescription, words: string): string {
   const acme = commandText("acme");
   const [first] = run.failures;
   const id = run.fromScript ? `--index ${first?.arrayIndex}` : (first?.taskId ?? first?.index);

@@ -13,17 +13,17 @@ type Row = Readonly<Record<string, unknown>>;
 export async function printRows(
   folder: string,
   { name, table, sort, head }: ResultsFlags,
-  tell: (text: string) => void,
+  warn: (text: string) => void,
 ): Promise<void> {
   const results = await readResults(folder, { name });
-  for (const warning of results.warnings) tell(`acme: WARNING: ${warning}\n`);
+  for (const warning of results.warnings) warn(`acme: WARNING: ${warning}\n`);
   if (table !== undefined) return print(results.text(table, { sort, head }));
   const rows = await results.rows({ sort, head });
   const width = process.stdout.columns || Number(process.env.COLUMNS) || Number.POSITIVE_INFINITY;
   const { lines, hidden } = alignedRows(results, rows, { sort, width });
   await print(lines.map((line) => `${line}\n`));
   if (hidden.length > 0)
-    tell(`${cut(`no room for ${visible(hidden.join(", "))}`, width - 21)}: --table prints all\n`);
+    warn(`${cut(`no room for ${visible(hidden.join(", "))}`, width - 21)}: --table prints all\n`);
 }
 
 async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<void> {

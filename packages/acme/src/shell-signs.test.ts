@@ -2,12 +2,12 @@
 import { expect, it } from "vitest";
 import { checkShellSigns } from "./shell-signs.js";
 
-function toldOf(line: string): string | undefined {
-  let told: string | undefined;
+function warningFor(line: string): string | undefined {
+  let reported: string | undefined;
   checkShellSigns(line, (message) => {
-    told = message;
+    reported = message;
   });
-  return told;
+  return reported;
 }
 
 it.each([
@@ -28,7 +28,7 @@ it.each([
 
 it.each(["ls *.nii {0}", "fit ~/data/{0}", "echo {0}>out.txt", "fit {0}; echo done"])(
   "tells of %s, which a program might understand",
-  (line) => expect(toldOf(line)).toMatch(/not run by a shell.* the program gets .* as it is/),
+  (line) => expect(warningFor(line)).toMatch(/not run by a shell.* the program gets .* as it is/),
 );
 
 it.each([
@@ -42,5 +42,5 @@ it.each([
   "test {0} >= 3",
   "sh -c 'fit {0} > out.txt && echo $HOME'",
 ])("says nothing of %s", (line) => {
-  expect(toldOf(line)).toBeUndefined();
+  expect(warningFor(line)).toBeUndefined();
 });

@@ -28,11 +28,11 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
     word[0].includes("`") ||
     (at === 0 && word[0].startsWith("~"));
   const sure = words.find(isSure);
-  const said = "--command is not run by a shell, so";
+  const prefix = "--command is not run by a shell, so";
   if (sure !== undefined) {
     const sign = written(sure);
     throw new MapUsageError(
-      `${said} ${sign} would be passed as an argument. To use a shell, add --shell` +
+      `${prefix} ${sign} would be passed as an argument. To use a shell, add --shell` +
         `\nIf ${sign} is meant literally, quote it`,
     );
   }
@@ -40,5 +40,5 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
     ([word], at) => perhaps.test(word) && at < words.length - Number(word.endsWith(";")),
   );
   if (maybe === undefined) return;
-  warn(`${said} the program gets ${written(maybe)} as it is. To use a shell, add --shell`);
+  warn(`${prefix} the program gets ${written(maybe)} as it is. To use a shell, add --shell`);
 }

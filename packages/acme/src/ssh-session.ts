@@ -133,11 +133,11 @@ export class SshSession {
 }
 
 /** Returns the given port if it is free. Otherwise, or for 0, returns any free port. */
-function freePort(wished: number): Promise<number> {
+function freePort(preferredPort: number): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer();
     server.on("error", () => resolve(freePort(0)));
-    server.listen(wished, "127.0.0.1", () => {
+    server.listen(preferredPort, "127.0.0.1", () => {
       const { port } = server.address() as { port: number };
       server.close(() => resolve(port));
     });

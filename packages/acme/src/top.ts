@@ -14,13 +14,13 @@ import { type Overview, overviewLines } from "./top-text.js";
 export async function topOnce(name: string): Promise<string> {
   const cluster = openRunningCluster(name);
   const reader = await DashboardReader.open(cluster);
-  const overview = await look(cluster.directory.name, reader);
+  const overview = await fetchOverview(cluster.directory.name, reader);
   return overviewLines(overview)
     .map((line) => `${line}\n`)
     .join("");
 }
 
-async function look(name: string, reader: DashboardReader): Promise<Overview> {
+async function fetchOverview(name: string, reader: DashboardReader): Promise<Overview> {
   const [status, failures] = await Promise.all([
     reader.ask<Status>("status.json"),
     reader.ask<Failures>("failures.json"),
@@ -38,7 +38,7 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
   const { directory } = openRunningCluster(nameOrAddress);
   const { name, folder } = directory;
   let reader: DashboardReader | undefined = await DashboardReader.open(openRunningCluster(folder));
-  let overview = await look(name, reader);
+  let overview = await fetchOverview(name, reader);
   let trouble = "";
   const draw = () => screen.draw(screenLines(overview, trouble, screen.size));
   const { stdin: input, stdout: output } = process;
@@ -53,7 +53,7 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
       try {
         // Log in again after a failure, because the scheduler may have been restarted.
         reader ??= await DashboardReader.open(openRunningCluster(folder));
-        overview = await look(name, reader);
+        overview = await fetchOverview(name, reader);
         trouble = "";
         seenMs = performance.now();
       } catch (error) {

@@ -8,7 +8,7 @@ export const backendLimits = Object.freeze({
   /** How long to wait for the next requested worker. The cluster may not have room for all of them. */
   nextWorkerMs: 10_000,
   /** Interval between checks for the file through which ranks find rank 0. */
-  lookMs: 100,
+  pollMs: 100,
   /** How long to wait for the scheduler in rank 0's contact file, which may be left over from an earlier run. */
   aliveMs: 2_000,
   /** A rank exits this long after losing its scheduler. */

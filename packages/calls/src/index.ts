@@ -30,7 +30,7 @@ export {
 export { runCommand } from "./command/run-command.js";
 export { give } from "./command/start-program.js";
 export {
-  type CallFacts,
+  type BuiltinValues,
   fillText,
   fillWords,
   inputsNeeded,

@@ -118,10 +118,10 @@ describe("calls", () => {
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
     await expect(future.result({ timeoutMs: 20 })).rejects.toMatchObject({ code: "TIMEOUT" });
-    const told = (postponed: boolean) => ({ op: "postpone-keys", keys: ["x"], postponed });
-    await vi.waitFor(() => expect(scheduler.received).toContainEqual(told(true)));
+    const reported = (postponed: boolean) => ({ op: "postpone-keys", keys: ["x"], postponed });
+    await vi.waitFor(() => expect(scheduler.received).toContainEqual(reported(true)));
     const value = future.result();
-    await vi.waitFor(() => expect(scheduler.received).toContainEqual(told(false)));
+    await vi.waitFor(() => expect(scheduler.received).toContainEqual(reported(false)));
     await scheduler.release("x");
     expect(await value).toBe(8);
   });
@@ -251,7 +251,7 @@ describe("values", () => {
     const result = future.result();
     await vi.waitFor(() => expect(future.status).toBe("lost"));
     scheduler.outcomes.set("x", outcome);
-    scheduler.say({ op: "key-in-memory", key: "x" });
+    scheduler.send({ op: "key-in-memory", key: "x" });
     expect(await result).toBe(8);
   });
 
@@ -430,7 +430,7 @@ describe("connections", () => {
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
     await vi.waitFor(() => expect(scheduler.outcomes.has("x")).toBe(true));
-    scheduler.say({ op: "stream-closed" });
+    scheduler.send({ op: "stream-closed" });
     await new Promise((resolve) => setTimeout(resolve, 20));
     scheduler.hangUp();
     await expect(future.result()).rejects.toThrow(/scheduler was closed/);

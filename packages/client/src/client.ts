@@ -352,8 +352,8 @@ export class Client {
   /** Returns the state transitions of tasks, as rows of key, old state, new state, details, cause and time. */
   async story(...futures: KeyLike[]): Promise<unknown[]> {
     const keys = await inspection.keysOf(futures, "story()");
-    const question = { op: "get_story", keys_or_stimuli: keys };
-    return (await inspection.ask(this.#session, question)) as unknown[];
+    const request = { op: "get_story", keys_or_stimuli: keys };
+    return (await inspection.ask(this.#session, request)) as unknown[];
   }
 
   /** Explains in plain text why a task is in its current state. */

@@ -144,7 +144,7 @@ export async function startWith(
   options: ProvideOptions,
 ): Promise<ProvidedCluster> {
   const { name, title = name } = provider;
-  const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
+  const wish = provider.detaching ? options : { ...options, ...options.singleClusterRequest };
   try {
     return { cluster: await provider.start(wish), title, name };
   } catch (cause) {
@@ -166,7 +166,7 @@ export async function startLocalCluster(wish: ProvideOptions = {}): Promise<Clus
 
 /** @throws NoClusterError if not even one call fits on this machine */
 export function localOptions(wish: ProvideOptions): LocalClusterOptions {
-  const options = wish.withoutJobs ?? wish;
+  const options = wish.singleClusterRequest ?? wish;
   if (options.needs !== undefined) return localSize(options, thisMachine());
   return { nWorkers: options.workers, memoryLimit: options.memPerWorker };
 }

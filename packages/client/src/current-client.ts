@@ -77,7 +77,7 @@ export function setCurrentClient(client: Client): void {
 }
 
 /** The setup functions that have already printed their notice in this thread. */
-const told = new Set<string>();
+const announcedSetups = new Set<string>();
 
 /**
  * Connects to the cluster that runs the current task, and makes that client the current one. Resolves with undefined
@@ -89,8 +89,8 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
   if (!isInTask()) return undefined;
   const client = currentClient() ?? (await Client.connect());
   setCurrentClient(client.unref());
-  if (setup !== undefined && !told.has(setup)) {
-    told.add(setup);
+  if (setup !== undefined && !announcedSetups.has(setup)) {
+    announcedSetups.add(setup);
     const where = `the cluster that runs it, ${client.schedulerAddress}`;
     standardError.write(`${setup}: inside of a task this connects to ${where}; none is started\n`);
   }

@@ -216,11 +216,11 @@ export async function waitForWorkers(
   const { signal, timeoutMs } = options;
   const untilMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
   const ending = () => answeredBy(untilMs, signal);
-  for (let looks = 1; ; looks++) {
+  for (let polls = 1; ; polls++) {
     const running = (await session.call({ op: "ncores_running" }, ending())) as WireMap;
     if (running.size >= count) return;
     const isLate = performance.now() >= untilMs;
-    if (isLate || looks % clientLimits.waitForWorkersWhyLooks === 0) {
+    if (isLate || polls % clientLimits.waitForWorkersWhyLooks === 0) {
       const { coming, why, never } = await expectedWorkers(session, ending());
       if (never && running.size + coming < count) {
         const here = `${running.size} of ${count} workers are connected`;
@@ -240,19 +240,19 @@ async function expectedWorkers(session: Session, options: CallOptions) {
   const identity = (await session.call({ op: "identity", n_workers: 0 }, options)) as WireMap;
   const own = identity.get("acme");
   const expected = own instanceof Map ? own.get("expected") : null;
-  const said = expected instanceof Map ? expected : new Map();
-  const [coming, why, never] = ["coming", "why", "never"].map((name) => said.get(name));
+  const versions = expected instanceof Map ? expected : new Map();
+  const [coming, why, never] = ["coming", "why", "never"].map((name) => versions.get(name));
   return { coming: Number(coming ?? 0), why: String(why ?? ""), never: never === true };
 }
 
 /** Versions of all parts, in dask's shape. */
 export async function versions(session: Session): Promise<Record<string, unknown>> {
-  const question = { op: "versions" };
+  const request = { op: "versions" };
   // With a timeout, the scheduler omits workers that hang. Dask's scheduler does not accept this option.
   const timeout = session.isDask ? undefined : timeoutSeconds(clientLimits.versionsMs);
   const [scheduler, workers] = await Promise.all([
-    ask(session, question),
-    ask(session, { op: "broadcast", msg: question, on_error: "ignore", timeout }),
+    ask(session, request),
+    ask(session, { op: "broadcast", msg: request, on_error: "ignore", timeout }),
   ]);
   return { client: hostVersions(), scheduler, workers };
 }

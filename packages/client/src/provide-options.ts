@@ -1,6 +1,6 @@
 // The options with which a cluster is requested from a cluster provider.
 import type { ScriptJobShape } from "@acme/calls";
-import type { Reader } from "@acme/runtime/text";
+import type { Frontend } from "@acme/runtime/text";
 import type { KeptCluster } from "./kept-cluster.js";
 import type { All } from "./known-options.js";
 
@@ -15,7 +15,7 @@ export interface CallNeeds {
 }
 
 /** Options for the batch jobs that a map submits. */
-export interface JobWish {
+export interface MapJobOptions {
   /**
    * Batch system: `"slurm"`, `"pbs"`, `"sge"`, `"lsf"`, `"moab"`, `"htcondor"`, `"oar"` or the name of a registered
    * provider. Default: SLURM if available, else the local machine.
@@ -36,7 +36,7 @@ export interface JobWish {
 }
 
 /** The request passed to {@link ClusterProvider.start}. */
-export interface ProvideOptions extends JobWish {
+export interface ProvideOptions extends MapJobOptions {
   /** Resources that each worker must have; undefined for the provider's default. */
   readonly needs?: CallNeeds | undefined;
   /** Number of workers; undefined leaves it to the provider. */
@@ -77,15 +77,15 @@ export interface ProvideOptions extends JobWish {
    */
   readonly isOneOfSeveral?: boolean | undefined;
   /** @internal Records, for all clusters of a map, that the jobs' start time or dependency has been reached. */
-  readonly delayedStart?: { hasCome: boolean } | undefined;
+  readonly startCondition?: { isMet: boolean } | undefined;
   /** @internal Whether calls differ in size. If so, `needs` describes the largest call. */
   readonly callsDiffer?: boolean | undefined;
   /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
   readonly neededBy?: string | undefined;
   /** @internal The request for a provider without batch jobs, whose one cluster has to run calls of all sizes. */
-  readonly withoutJobs?: ProvideOptions | undefined;
+  readonly singleClusterRequest?: ProvideOptions | undefined;
   /** @internal How messages spell the options that they name. */
-  readonly advice?: Reader;
+  readonly optionStyle?: Frontend;
   /** Whether to suppress startup messages. */
   readonly isQuiet?: boolean | undefined;
   /** Aborts the start of the cluster. */
@@ -118,11 +118,11 @@ export const provideNames = Object.keys({
   interactive: true,
   estimateMemory: true,
   isOneOfSeveral: true,
-  delayedStart: true,
+  startCondition: true,
   callsDiffer: true,
   neededBy: true,
-  withoutJobs: true,
-  advice: true,
+  singleClusterRequest: true,
+  optionStyle: true,
   isQuiet: true,
   signal: true,
 } satisfies All<ProvideOptions>);

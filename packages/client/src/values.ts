@@ -110,14 +110,14 @@ export function collect(
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
-    const due: Tell[] = [];
+    const due: Notify[] = [];
     let open = records.length;
     let hasFailed = false;
-    const tellAll = () => {
+    const notifyAll = () => {
       try {
-        for (const tell of due.splice(0)) {
+        for (const notify of due.splice(0)) {
           if (hasFailed) return;
-          tell(collector);
+          notify(collector);
           open -= 1;
         }
         if (open === 0) resolve();
@@ -127,8 +127,8 @@ export function collect(
       }
     };
     // Call the collector after the current batch, because it may call back into the client.
-    const later = (tell: Tell) => {
-      if (due.push(tell) === 1) queueMicrotask(tellAll);
+    const later = (notify: Notify) => {
+      if (due.push(notify) === 1) queueMicrotask(notifyAll);
     };
     const unasked = records.filter((record, index) =>
       startWaiting(session, record, new Place(later, record, index)),
@@ -141,15 +141,15 @@ export function collect(
   });
 }
 
-type Tell = (collector: Collector) => void;
+type Notify = (collector: Collector) => void;
 
 /** Waits for one record. */
 class Place implements ValueWaiter {
-  readonly later: (tell: Tell) => void;
+  readonly later: (notify: Notify) => void;
   readonly #record: FutureRecord;
   readonly #index: number;
 
-  constructor(later: (tell: Tell) => void, record: FutureRecord, index: number) {
+  constructor(later: (notify: Notify) => void, record: FutureRecord, index: number) {
     this.later = later;
     this.#record = record;
     this.#index = index;

@@ -3,7 +3,7 @@
 import { escapeHtml } from "@acme/protocol/dashboard";
 
 /** The information to display for an object. */
-export interface Looks {
+export interface DisplayInfo {
   /** The class name. */
   readonly name: string;
   /** A one-line summary. */
@@ -33,27 +33,27 @@ const inspected = Symbol.for("nodejs.util.inspect.custom");
  */
 export function displayAs<T extends object>(
   type: { readonly prototype: T },
-  looksOf: (one: T) => Looks,
+  displayInfoOf: (one: T) => DisplayInfo,
 ): void {
   const ownLine = Reflect.get(type.prototype, inspected) as Inspect | undefined;
   const methods = {
     [inspected](this: T, depth: number, options: InspectOptions) {
-      const looks = looksOf(this);
+      const info = displayInfoOf(this);
       // Show a table only for a top-level object, not a nested one.
-      if (depth === options.depth) showInTslab(looks);
-      return ownLine?.call(this, depth, options) ?? lineOf(looks);
+      if (depth === options.depth) showInTslab(info);
+      return ownLine?.call(this, depth, options) ?? lineOf(info);
     },
     [Symbol.for("Jupyter.display")](this: T) {
-      const looks = looksOf(this);
-      return { "text/plain": lineOf(looks), "text/html": tableOf(looks) };
+      const info = displayInfoOf(this);
+      return { "text/plain": lineOf(info), "text/html": tableOf(info) };
     },
   };
   Object.defineProperties(type.prototype, Object.getOwnPropertyDescriptors(methods));
 }
 
-const lineOf = ({ name, summary }: Looks): string => `${name} <${summary}>`;
+const lineOf = ({ name, summary }: DisplayInfo): string => `${name} <${summary}>`;
 
-function tableOf({ name, summary, rows = {}, link }: Looks): string {
+function tableOf({ name, summary, rows = {}, link }: DisplayInfo): string {
   const cells = Object.entries(rows).map(([title, value]) => [title, escapeHtml(String(value))]);
   if (link) cells.push(["dashboard", `<a href="${escapeHtml(link)}" target="_blank">open</a>`]);
   const body = cells.map(([title, value]) => `<tr><th>${title}</th><td>${value}</td></tr>`);
@@ -67,7 +67,7 @@ interface Tslab {
 }
 
 /** Displays the table in tslab, which prints a cell's result as text and shows HTML only on request. */
-function showInTslab(looks: Looks): void {
+function showInTslab(info: DisplayInfo): void {
   const { __tslab__: tslab } = globalThis as { __tslab__?: Tslab };
-  tslab?.require("tslab").display.html(tableOf(looks));
+  tslab?.require("tslab").display.html(tableOf(info));
 }

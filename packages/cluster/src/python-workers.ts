@@ -149,9 +149,9 @@ export class PythonWorkers {
     const isSteady = performance.now() - startedMs > clusterLimits.pythonSteadyMs;
     this.#restarts = isSteady ? 1 : this.#restarts + 1;
     if (this.#restarts > clusterLimits.pythonRestarts) {
-      const said = this.#tail.trim();
+      const output = this.#tail.trim();
       this.#giveUp(
-        `The Python workers ended ${this.#restarts} times (${how}) and are not restarted again. ${said}`,
+        `The Python workers ended ${this.#restarts} times (${how}) and are not restarted again. ${output}`,
       );
       return;
     }
@@ -178,8 +178,8 @@ function lackIn(line: string, executable: string): string | undefined {
   try {
     have = JSON.parse(line);
   } catch {
-    const said = line === "" ? "no output" : `output: ${line}`;
-    return `${executable} is not a Python that can run workers (${said}): name one as python.executable`;
+    const output = line === "" ? "no output" : `output: ${line}`;
+    return `${executable} is not a Python that can run workers (${output}): name one as python.executable`;
   }
   const mend =
     `install it there with: ${installing(executable)}\n` +

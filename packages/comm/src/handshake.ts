@@ -39,9 +39,9 @@ export async function shakeHands(
   const late = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
   // Timers run before sockets are read, so poll once more: the answer may have arrived while we were
   // stalled.
-  let lastLook: NodeJS.Immediate | undefined;
+  let finalPoll: NodeJS.Immediate | undefined;
   const timer = setTimeout(() => {
-    lastLook = setImmediate(() => connection.abort(late));
+    finalPoll = setImmediate(() => connection.abort(late));
   }, timeoutMs);
   try {
     connection.send(ours);
@@ -55,7 +55,7 @@ export async function shakeHands(
     throw failure(error, address, error.reason === late ? undefined : hangUpMeans?.());
   } finally {
     clearTimeout(timer);
-    clearImmediate(lastLook);
+    clearImmediate(finalPoll);
   }
 }
 

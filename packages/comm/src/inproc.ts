@@ -136,12 +136,12 @@ class InprocTransport implements Transport {
     this.#inboxBytes = 0;
     if (messages.length > 0) {
       this.#sink?.onFrames(messages, bytes);
-      this.peer?.tellDrained();
+      this.peer?.notifyDrained();
     }
     if (this.#isEnding && this.#inbox.length === 0) this.#finish();
   }
 
-  tellDrained(): void {
+  notifyDrained(): void {
     if (!this.#isOver) this.#sink?.onDrain();
   }
 

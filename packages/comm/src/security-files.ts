@@ -17,7 +17,7 @@ export class SecurityFilesError extends AcmeError {
 }
 
 /** Key files whose loose permissions have already been reported. */
-const toldOf = new Set<string>();
+const warnedKeyFiles = new Set<string>();
 
 /**
  * Reads TLS credentials. Like Dask, it accepts a private key that other users can read, but it warns about
@@ -44,9 +44,9 @@ export function readSecurity(
   if (tlsKey === undefined && !/PRIVATE KEY/.test(cert)) throw incomplete();
   const key = tlsKey === undefined ? cert : read(tlsKey);
   const keyFile = tlsKey ?? tlsCert;
-  const warning = toldOf.has(keyFile) ? undefined : looseKeyWarning(keyFile);
+  const warning = warnedKeyFiles.has(keyFile) ? undefined : looseKeyWarning(keyFile);
   if (warning !== undefined) {
-    toldOf.add(keyFile);
+    warnedKeyFiles.add(keyFile);
     warn(warning);
   }
   return { ca: read(tlsCaFile), cert, key };

@@ -61,8 +61,8 @@ it.each(["sslserver", "sslclient"])("passes the strict verification of OpenSSL f
   writeFileSync(join(folder, "ca.pem"), ca);
   writeFileSync(join(folder, "cert.pem"), cert);
   const args = ["verify", "-x509_strict", "-check_ss_sig", "-purpose", role, "-CAfile", "ca.pem"];
-  const said = execFileSync("openssl", [...args, "cert.pem"], { cwd: folder, encoding: "utf8" });
-  expect(said.trim()).toBe("cert.pem: OK");
+  const output = execFileSync("openssl", [...args, "cert.pem"], { cwd: folder, encoding: "utf8" });
+  expect(output.trim()).toBe("cert.pem: OK");
 });
 
 it.each(["tls", "wss"])("lets peers of one cluster in over %s, and no others", async (scheme) => {

@@ -5,7 +5,12 @@ import type { Certificates, Validity } from "./check-certificates.js";
 import { credentialLimits } from "./limits.js";
 
 // Earlier releases exported these names from this entry point, `@acme/credentials/certificates`.
-export { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
+export {
+  checkCertificates,
+  commandLineOrigin,
+  inFolder,
+  validityOf,
+} from "./check-certificates.js";
 export type { Certificates, Validity };
 
 const ids = {

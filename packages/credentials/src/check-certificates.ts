@@ -37,7 +37,7 @@ export const inFolder = (folder: string): CertificateOrigin => ({
 });
 
 /** The origin of certificates given on the command line for the cluster in `folder`. */
-export const givenFor = (folder: string): CertificateOrigin => ({
+export const commandLineOrigin = (folder: string): CertificateOrigin => ({
   folder,
   where: "given with --tls-cert and --tls-ca-file",
   remedy: "Give other certificates, or none so that the scheduler generates them",
@@ -78,8 +78,8 @@ export function validityOf(
   { folder, where, remedy }: CertificateOrigin,
 ): Validity {
   try {
-    const authorities = each(ca);
-    const chain = each(cert);
+    const authorities = parsePemChain(ca);
+    const chain = parsePemChain(cert);
     const [peer] = chain;
     const last = chain.at(-1);
     // A chain supplied by the user may include intermediate authorities.
@@ -102,7 +102,7 @@ export function validityOf(
 }
 
 /** All certificates of a PEM text. */
-function each(pem: string): X509Certificate[] {
+function parsePemChain(pem: string): X509Certificate[] {
   const texts = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
   return texts.map((text) => new X509Certificate(text));
 }

@@ -10,7 +10,12 @@ import { isAcmeError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
 import { removeFileSync } from "@acme/runtime/files";
 import type { Certificates } from "./certificates.js";
-import { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
+import {
+  checkCertificates,
+  commandLineOrigin,
+  inFolder,
+  validityOf,
+} from "./check-certificates.js";
 import {
   type ClusterDirectory,
   createClusterDirectory,
@@ -57,7 +62,7 @@ export async function claimClusterDirectory(
   const folder = folderOf(nameOrFolder);
   checkClusterName(nameOf(folder));
   // Validate the given certificates before they replace existing ones.
-  if (given !== undefined) checkCertificates(given, givenFor(folder), Date.now());
+  if (given !== undefined) checkCertificates(given, commandLineOrigin(folder), Date.now());
   if (!existsSync(folder)) {
     return remember(given, createClusterDirectory(folder, { certificates: given }));
   }

@@ -141,11 +141,11 @@ it.each(["", ".hidden", "a b", "-x", "x".repeat(65), "ä"])("refuses the name %j
 it.each([
   ["expired", -3 * hourMs, -1 * hourMs, /expired at .*acme-scheduler\S* --name one/],
   ["not yet valid", 2 * hourMs, 3 * hourMs, /are valid from .*Correct its clock/],
-])("says that certificates are %s, and the remedy", (_, fromMs, untilMs, said) => {
+])("says that certificates are %s, and the remedy", (_, fromMs, untilMs, output) => {
   useOwnHome();
   const now = Date.now();
   const validity = { fromMs: now + fromMs, untilMs: now + untilMs };
-  expect(() => createClusterDirectory("one", { validity })).toThrow(said);
+  expect(() => createClusterDirectory("one", { validity })).toThrow(output);
 });
 
 it("says that a key does not belong to its certificate", () => {

@@ -40,10 +40,10 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     ["another cluster", good, makeCertificates("good"), /belongs to another cluster/],
     ["expired", expired, expired, /has expired: start the scheduler again.*clock/],
     ["not valid for two hours", early, early, /is not valid yet.*clock/],
-  ])("certificate of the scheduler: %s", async (_, server, client, said) => {
+  ])("certificate of the scheduler: %s", async (_, server, client, output) => {
     const met = await meet(scheme, server, client);
     expect(isAcmeError(met.error, "TLS_FAILED")).toBe(true);
-    expect(met.error.message).toMatch(said);
+    expect(met.error.message).toMatch(output);
     expect(met.said).toMatch(/closed the connection|rejected our/);
   });
 
@@ -56,12 +56,12 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     ],
     ["expired", { ...expired, ca: good.ca }, /has expired/, /expired at/],
     ["not valid for two hours", { ...early, ca: good.ca }, /not valid yet/, /valid from/],
-  ])("certificate of the peer: %s", async (_, client, serverSays, clientSays) => {
+  ])("certificate of the peer: %s", async (_, client, serverError, clientError) => {
     // A client of another cluster only sees the connection close, so it retries until its time is up.
     const brief = { retry: true, timeoutMs: 1_500 };
     const { error, said } = await meet(scheme, { ...good, ca: client.ca }, client, brief);
-    expect(said).toMatch(serverSays);
-    expect(error.message).toMatch(clientSays);
+    expect(said).toMatch(serverError);
+    expect(error.message).toMatch(clientError);
   });
 });
 
@@ -79,7 +79,7 @@ it("does not mind a clock that is an hour behind", async () => {
 it.each([
   ["tcp", "tls", /write tls:\/\//],
   ["ws", "wss", /write wss:\/\//],
-])("tells a client that comes with %s to %s at once", async (plain, scheme, said) => {
+])("tells a client that comes with %s to %s at once", async (plain, scheme, output) => {
   const log: CommLogEntry[] = [];
   const listener = await listen(`${scheme}://127.0.0.1:0`, {
     security: good,
@@ -88,6 +88,6 @@ it.each([
   });
   onTestFinished(() => listener.close());
   const address = listener.address.replace(scheme, plain);
-  await expect(connect(address, patient)).rejects.toThrow(said);
+  await expect(connect(address, patient)).rejects.toThrow(output);
   expect(log.map(({ event }) => event)).toEqual(["plaintext-on-tls"]);
 });

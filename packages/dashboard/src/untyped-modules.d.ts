@@ -33,7 +33,9 @@ declare module "d3-flame-graph" {
     setLabelHandler(label: (frame: Frame<Data>) => string): this;
     setColorMapper(colour: (frame: Frame<Data>, usual: string) => string): this;
     setSearchMatch(matches: (frame: Frame<Data>, text: string) => boolean): this;
-    setSearchHandler(told: (found: readonly Frame<Data>[], sum: number, of: number) => void): this;
+    setSearchHandler(
+      onFound: (found: readonly Frame<Data>[], sum: number, of: number) => void,
+    ): this;
     onClick(act: (frame: Frame<Data>) => void): this;
     search(text: string): void;
     zoomTo(frame: Frame<Data>): void;

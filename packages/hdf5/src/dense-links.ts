@@ -77,14 +77,14 @@ function encodeHeap(
   return { heapAddress, offsets };
 }
 
-interface HeapFacts {
+interface HeapLayout {
   readonly blockBytes: number;
   readonly used: number;
   readonly count: number;
   readonly blockAddress: number;
 }
 
-function heapHeader({ blockBytes, used, count, blockAddress }: HeapFacts): Uint8Array {
+function heapHeader({ blockBytes, used, count, blockAddress }: HeapLayout): Uint8Array {
   const tableWidth = 4;
   const maxHeapBits = 8 * HEAP_OFFSET_BYTES;
   const writer = new ByteWriter(HEAP_HEADER_BYTES).ascii("FRHP").u8(0).u16(HEAP_ID_BYTES).u16(0);

@@ -22,7 +22,7 @@ export const clusterOnly = {
   startTimeoutMs: true,
   drainTimeoutMs: true,
   sharesQuota: true,
-  delayedStart: true,
+  startCondition: true,
   logLevel: true,
 } as const satisfies Record<ClusterOnly, true>;
 
@@ -50,7 +50,7 @@ export interface JobQueueOptions extends JobOptions {
   /** @internal Whether to wait if the user's job quota is full, since the map's other clusters may be using it. */
   sharesQuota?: boolean | undefined;
   /** @internal Shared by a map's clusters: whether the begin time or dependency of its first jobs has been met. */
-  delayedStart?: { hasCome: boolean } | undefined;
+  startCondition?: { isMet: boolean } | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }
@@ -156,16 +156,16 @@ export interface ScaleTarget {
 
 /** @throws JobClusterError */
 export function jobsFor(target: number | ScaleTarget, job: ResolvedJob): number {
-  const wish = typeof target === "object" ? target : { workers: target };
-  refuseUnknown(wish, ["workers", "jobs", "cores", "memory"]);
-  const shares = sharesOf(wish, job);
+  const scaleTarget = typeof target === "object" ? target : { workers: target };
+  refuseUnknown(scaleTarget, ["workers", "jobs", "cores", "memory"]);
+  const shares = sharesOf(scaleTarget, job);
   if (shares.length > 0) return Math.ceil(Math.max(...shares));
   throw new JobClusterError("specify a number of workers, jobs or cores, or an amount of memory");
 }
 
 /** Converts each given amount to a fractional number of jobs. @throws JobClusterError */
-function sharesOf(wish: ScaleTarget, job: ResolvedJob): number[] {
-  const { workers, jobs, cores, memory } = wish;
+function sharesOf(scaleTarget: ScaleTarget, job: ResolvedJob): number[] {
+  const { workers, jobs, cores, memory } = scaleTarget;
   return [
     ...shareOf("workers", workers, job.processes),
     ...shareOf("jobs", jobs, 1),

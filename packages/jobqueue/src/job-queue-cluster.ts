@@ -119,10 +119,10 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onChanged: (job) => {
         parts.startGate?.observe(job);
         this.emit("job", job);
-        this.#tell({ type: "job", job, atMs: Date.now() });
-        if (job.phase === "up") void this.#tellFailedPrologue();
+        this.#emitEvent({ type: "job", job, atMs: Date.now() });
+        if (job.phase === "up") void this.#warnOfFailedPrologue();
       },
-      onNotification: (notification) => this.#tell({ ...notification, atMs: Date.now() }),
+      onNotification: (notification) => this.#emitEvent({ ...notification, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
     });
     this.batchJobs = new JobsOfMap(this, parts, this.#reconciler);
@@ -134,7 +134,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       const message = `${who} ended: ${reason}`;
       this.#whyClosed = message;
       this.#log({ level: "error", text: message });
-      this.#tell({ type: "error", code: "SCHEDULER_ENDED", message, atMs: Date.now() });
+      this.#emitEvent({ type: "error", code: "SCHEDULER_ENDED", message, atMs: Date.now() });
       void this.close();
     });
   }
@@ -381,7 +381,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     else this.#leaveToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();
-    await this.#tellFailedPrologue();
+    await this.#warnOfFailedPrologue();
     // A detached run keeps its directory until the run ends, since another coordinator may follow.
     if (kept === undefined) directory.remove();
     this.#endEvents();
@@ -390,7 +390,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /** Warns once about each failed prologue line. Like any warning, this causes the logs to be kept. */
-  async #tellFailedPrologue(): Promise<void> {
+  async #warnOfFailedPrologue(): Promise<void> {
     const { directory, job } = this.#parts;
     if (job.prologue.length === 0) return;
     const notes = await readTail(prologueNotes(directory.name), shellLimits.tailBytes);
@@ -438,7 +438,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     this.#resized = this.#resized.then(() => this.#reconciler.adapt(rules));
   }
 
-  #tell(event: ClusterEvent): void {
+  #emitEvent(event: ClusterEvent): void {
     this.emit("event", event);
     for (const reader of this.#readers) reader.push(event);
   }

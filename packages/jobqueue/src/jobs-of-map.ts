@@ -48,7 +48,7 @@ interface MapsCluster {
   on(name: "event", listener: (event: ClusterEvent) => void): unknown;
 }
 
-type MapsReconciler = Pick<Reconciler, "serveMap" | "tellRunning">;
+type MapsReconciler = Pick<Reconciler, "serveMap" | "reportRunning">;
 
 export class JobsOfMap implements BatchJobs {
   readonly memoryBytes: number | undefined;
@@ -133,7 +133,7 @@ export class JobsOfMap implements BatchJobs {
   }
 
   reserve(job: string, started: readonly string[]): Promise<void> {
-    return this.#reconciler.tellRunning({ job, started });
+    return this.#reconciler.reportRunning({ job, started });
   }
 
   noteKill(worker: string): void {

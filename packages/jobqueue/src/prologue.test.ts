@@ -41,8 +41,8 @@ describe.each(["file", "argument", "eval", "sh"] as const)("run as %s", (way) =>
   });
 
   it("ignores test commands and failures inside sourced files", () => {
-    const questions = ["echo a | grep -q b", "[ -f none ] && . ./none", "false || true"];
-    const prologue = ["set -u", ...questions, ". ./profile"];
+    const testCommands = ["echo a | grep -q b", "[ -f none ] && . ./none", "false || true"];
+    const prologue = ["set -u", ...testCommands, ". ./profile"];
     expect(run(way, prologue)).toEqual({ output: "worker sourced", failures: [] });
   });
 

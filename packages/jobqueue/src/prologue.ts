@@ -40,7 +40,7 @@ function standsAlone(line: string): boolean {
 }
 
 /** Commands whose exit code 1 means "no" rather than failure. */
-const question = /^\s*(?:!|[ef]?grep|test|\[\[?|let|which|type|command -v)\s|^\s*\(\(/;
+const testCommand = /^\s*(?:!|[ef]?grep|test|\[\[?|let|which|type|command -v)\s|^\s*\(\(/;
 
 /** Returns a message for each failed line. @param notes - the contents of the failures file */
 export function prologueFailures(prologue: readonly string[], notes: string): string[] {
@@ -53,7 +53,7 @@ export function prologueFailures(prologue: readonly string[], notes: string): st
       .split(/&&|[|;]|\b(?:then|do)\s/)
       .filter((one) => !/^\s*(?:fi|done)?\s*$/.test(one));
     const suspects = byTrap === undefined ? commands : commands.slice(-1);
-    if (code === "1" && suspects.some((one) => question.test(one))) return [];
+    if (code === "1" && suspects.some((one) => testCommand.test(one))) return [];
     return [`a line of jobScriptPrologue failed with exit code ${code}: ${line.trim()}`];
   });
   return [...new Set(failures)];

@@ -12,20 +12,20 @@ const waitsForNodes = /^(?:Priority|Resources)\b/;
 export class StartGate {
   /** The job script without the conditions. */
   readonly laterScript: string;
-  readonly #start: { hasCome: boolean };
+  readonly #start: { isMet: boolean };
   /** The private folder of a detached run. */
   readonly #folder: string | undefined;
 
   constructor(options: JobQueueOptions, laterScript: string) {
     this.laterScript = laterScript;
-    this.#start = options.delayedStart ?? { hasCome: false };
+    this.#start = options.startCondition ?? { isMet: false };
     this.#folder = keptBy(options)?.folder;
   }
 
   get isOpen(): boolean {
     const folder = this.#folder;
-    this.#start.hasCome ||= folder !== undefined && orElse(() => isStartRecorded(folder), false);
-    return this.#start.hasCome;
+    this.#start.isMet ||= folder !== undefined && orElse(() => isStartRecorded(folder), false);
+    return this.#start.isMet;
   }
 
   /** Opens the gate if this job has got past the conditions. */
@@ -35,7 +35,7 @@ export class StartGate {
 
   open(): void {
     if (this.isOpen) return;
-    this.#start.hasCome = true;
+    this.#start.isMet = true;
     const folder = this.#folder;
     // Ignore errors such as a full disk. The next process can also infer the start from the queue.
     if (folder !== undefined) orElse(() => recordStart(folder), undefined);

@@ -44,7 +44,7 @@ export const mpiLimits = Object.freeze({
   /** Interval between checks of the memory use of a team's worker. */
   memoryProbeMs: 1_000,
   /** How many times to probe for unreceived messages before freeing a communicator. */
-  lastLooks: 10,
+  finalProbes: 10,
   /** The highest tag that every MPI implementation supports. */
   tag: 32_767,
 });

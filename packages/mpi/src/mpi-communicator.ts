@@ -248,7 +248,7 @@ export class MpiCommunicator implements Communicator {
     const { calls, abi } = this.#process.mpi;
     const flag = new Int32Array(1);
     // Probe several times, since the first probes may only make MPI process incoming data.
-    for (let looks = 0; looks < mpiLimits.lastLooks && flag[0] === 0; looks++) {
+    for (let probes = 0; probes < mpiLimits.finalProbes && flag[0] === 0; probes++) {
       calls.Iprobe(abi.anySource, anyTag, comm, flag, this.#status);
     }
     return flag[0] !== 0;
@@ -351,7 +351,7 @@ export class MpiCommunicator implements Communicator {
     const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(how)];
     // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
     // min(x) = -max(-x).
-    const both = Float64Array.from([...facts, ...facts.map((fact) => -fact)]);
+    const both = Float64Array.from([...facts, ...facts.map((detail) => -detail)]);
     const largest = new Float64Array(both.length);
     const { calls, abi } = this.#process.mpi;
     this.#wait(operation, 0, () =>

@@ -136,7 +136,7 @@ export {
 export type {
   DependencyRows,
   PlacedShuffle,
-  ProgressWish,
+  ProgressRequest,
   SpecSlab,
   SpreadPlugin,
   UnfoldedGraph,

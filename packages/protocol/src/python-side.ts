@@ -62,7 +62,7 @@ export interface PlacedShuffle {
 }
 
 /** The progress that a Dask progress bar requests, extracted from the function that it sends. */
-export interface ProgressWish {
+export interface ProgressRequest {
   keys: WireKey[];
   /** True to also count all dependencies of the keys, finished or not. */
   complete: boolean;

@@ -2,7 +2,7 @@
 
 export type {
   PlacedShuffle,
-  ProgressWish,
+  ProgressRequest,
   SpecSlab,
   UnfoldedGraph,
   UnplacedShuffle,
@@ -15,16 +15,16 @@ export {
   PythonValueError,
   RunSpecError,
 } from "./errors.js";
-export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
   type FoldedGraph,
   firstAnswers,
+  type MaterializeRequest,
+  materializeRequest,
   runFields,
   thinGraph,
-  type UnfoldQuestion,
-  unfoldQuestion,
   unfoldRequest,
-} from "./graphs/unfold-question.js";
+} from "./graphs/materialize-request.js";
+export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
   UnfoldedReader,
   type UnfoldFailure,
@@ -69,7 +69,7 @@ export {
   sourceCall,
 } from "./python-programs.js";
 export {
-  progressWish,
+  progressRequestOf,
   schedulerPickles,
   uploadedFile,
 } from "./scheduler-pickles.js";

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type PickleNode, type PyGlobal, PyObject, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { readPickle } from "./pickle/read-pickle.js";
 import { writePickle } from "./pickle/write-pickle.js";
-import { progressWish, spreadPlugin, uploadedFile } from "./scheduler-pickles.js";
+import { progressRequestOf, spreadPlugin, uploadedFile } from "./scheduler-pickles.js";
 
 const plugin = (name: string, state: [PickleNode, PickleNode][]) =>
   writePickle(
@@ -66,6 +66,6 @@ describe("what workers get of a plugin of the scheduler", () => {
 });
 
 it("does not mistake other functions for a progress bar", () => {
-  expect(progressWish(writePickle(pyCall("builtins", "print", 1)).bytes)).toBeNull();
-  expect(progressWish(writePickle(pyGlobal("os", "system")).bytes)).toBeNull();
+  expect(progressRequestOf(writePickle(pyCall("builtins", "print", 1)).bytes)).toBeNull();
+  expect(progressRequestOf(writePickle(pyGlobal("os", "system")).bytes)).toBeNull();
 });

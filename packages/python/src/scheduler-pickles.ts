@@ -2,7 +2,7 @@
 // the scheduler has no pickle code of its own.
 import {
   isAcmeError,
-  type ProgressWish,
+  type ProgressRequest,
   type SpreadPlugin,
   type UploadedFile,
   type WireKey,
@@ -34,7 +34,7 @@ export const schedulerPickles = Object.freeze({
   exception: (name: string, message: string) => pickledException(builtins, name, [message]),
   exceptionPayload: (name: string, message: string) => exceptionPayload(builtins, name, [message]),
   asksMonitorCount,
-  progressWish,
+  progressWish: progressRequestOf,
   spreadPlugin,
   uploadedFile,
 });
@@ -69,7 +69,7 @@ const progressModule = "distributed.diagnostics.progressbar";
  * @returns null for any other function, or if grouping the tasks would require running Python
  * @throws PickleFormatError if the pickle is invalid
  */
-export function progressWish(setup: Uint8Array): ProgressWish | null {
+export function progressRequestOf(setup: Uint8Array): ProgressRequest | null {
   const closure = closureOf(readPickle(setup));
   if (closure === null) return null;
   const { name, cells } = closure;

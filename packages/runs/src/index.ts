@@ -16,7 +16,7 @@ export { type ContainerContent, EarlyGroups } from "./container/container-result
 export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
-export { type FileFacts, type FileGroup, folderListing } from "./core/file-facts.js";
+export { type FileGroup, type FileStates, folderListing } from "./core/file-states.js";
 export {
   type FileStamp,
   type FileVersion,
@@ -40,7 +40,7 @@ export {
 } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
 export { firstOf, numberedCalls, planText, reasonTexts, updateText } from "./core/plan-text.js";
-export type { CallsName, DesiredState, Plan, ResultFacts } from "./core/plan-types.js";
+export type { CallsName, DesiredState, Plan, ResultInfo } from "./core/plan-types.js";
 export {
   NoResultError,
   NoRunError,
@@ -101,7 +101,7 @@ export {
   type RunTarget,
   type WhichRun,
 } from "./records/find-run.js";
-export { type CallFacts, entryIn, type FailedEntry, Journal } from "./records/journal.js";
+export { type CallMetadata, entryIn, type FailedEntry, Journal } from "./records/journal.js";
 export {
   isOlderRevision,
   isOlderRun,
@@ -126,7 +126,7 @@ export {
   gitAttributes,
   gitStateOf,
   provenanceAttributes,
-  type SessionFacts,
+  type SessionLocation,
   type SessionStart,
   sessionStart,
   sessionsIn,

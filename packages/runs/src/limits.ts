@@ -91,7 +91,7 @@ export const packLimits = Object.freeze({
   /** Failed calls of a packed run that get a file with their error. */
   errorFiles: 100,
   /** A map that may create more files than this says so, and recommends packs. */
-  filesTold: 50_000,
+  fileCountWarning: 50_000,
 });
 
 /** Limits for the fields of returned objects in the container and the table. */

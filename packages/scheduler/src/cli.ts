@@ -18,7 +18,7 @@ import {
 import { Restarts, tooOften } from "./shell/restarts.js";
 
 const command = fileURLToPath(new URL("../../bin/acme-scheduler.js", import.meta.url));
-const say = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`);
+const print = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`);
 
 /**
  * Makes glibc return freed memory to the system. By default it raises this threshold after the first large
@@ -58,7 +58,7 @@ function supervise(): void {
       // A send failed because the child has just died. The exit handler deals with that.
       if (child.pid !== undefined) return;
       if (life.former !== undefined) return startAgain(message);
-      say(message);
+      print(message);
       process.exitCode = 1;
     });
   };
@@ -66,11 +66,11 @@ function supervise(): void {
   const startAgain = (why: string) => {
     const waitMs = restarts.next(performance.now());
     if (waitMs !== null) {
-      say(`WARNING: the scheduler crashed and is being restarted: ${why}`);
+      print(`WARNING: the scheduler crashed and is being restarted: ${why}`);
       setTimeout(startOrWait, waitMs);
       return;
     }
-    say(`the scheduler died: ${why}; ${tooOften}`);
+    print(`the scheduler died: ${why}; ${tooOften}`);
     process.exitCode = 1;
   };
 

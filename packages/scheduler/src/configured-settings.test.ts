@@ -4,11 +4,11 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { configuredSettings, withSettings } from "./configured-settings.js";
 
 function configured(scheduler: object, env: Record<string, string> = {}) {
-  const said: string[] = [];
+  const output: string[] = [];
   const places = { DASK_ROOT_CONFIG: "/none", ACME_ROOT_CONFIG: "/none", ...env };
   const defaults = { distributed: { scheduler } };
   const config = loadConfig({ env: places, homeDir: "/none", defaults });
-  return { options: configuredSettings(config, (text) => said.push(text)), said };
+  return { options: configuredSettings(config, (text) => output.push(text)), said: output };
 }
 
 it("override the scheduler's defaults", () => {

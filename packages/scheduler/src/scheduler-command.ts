@@ -81,14 +81,14 @@ async function main(): Promise<void> {
   // Install the handlers first, because a signal may arrive as soon as the contact file is written.
   endOnSignals(scheduler);
   if (flags.temporary) endWithInput(scheduler);
-  await tellWatcher(scheduler, cluster);
+  await notifySupervisor(scheduler, cluster);
   try {
-    tellOfMove(options.listen ?? [], scheduler.addresses);
+    warnOfChangedAddress(options.listen ?? [], scheduler.addresses);
     announce(scheduler, cluster, flags);
     const { predecessor } = cluster.claim;
     if (predecessor !== null) await relieve(predecessor, security);
     // Report again, because the directory changes if another scheduler took the default cluster first.
-    await tellWatcher(scheduler, cluster);
+    await notifySupervisor(scheduler, cluster);
   } catch (error) {
     await scheduler.close("it could not be announced");
     throw error;
@@ -100,7 +100,7 @@ async function main(): Promise<void> {
   process.exitCode = error === undefined ? 0 : 1;
 }
 
-function tellOfMove(asked: readonly string[], addresses: readonly string[]): void {
+function warnOfChangedAddress(asked: readonly string[], addresses: readonly string[]): void {
   const portOf = (address: string | undefined) => /\d+$/.exec(address ?? "")?.[0];
   for (const [at, address] of asked.entries()) {
     const [wanted, given] = [portOf(address), portOf(addresses[at])];
@@ -115,8 +115,8 @@ function endOnSignals(scheduler: SchedulerServer): void {
   if (watched === undefined) return;
   // Count forwarded signals separately, because terminals and systemd signal both processes at once.
   const heedWatcher = heeding(scheduler);
-  process.on("message", (said) => {
-    if (said !== heard) heedWatcher(said as EndingSignal);
+  process.on("message", (output) => {
+    if (output !== heard) heedWatcher(output as EndingSignal);
   });
 }
 
@@ -138,14 +138,14 @@ function heeding(scheduler: SchedulerServer): (signal: EndingSignal) => void {
 }
 
 /** Sends the addresses and cluster to the supervisor, and resolves once it forwards signals. */
-async function tellWatcher(
+async function notifySupervisor(
   { place }: SchedulerServer,
   { directory: { folder }, claim: { passes } }: SchedulersCluster,
 ): Promise<void> {
   if (watched === undefined) return;
   await new Promise<void>((resolve) => {
-    process.on("message", (said) => {
-      if (said === heard) resolve();
+    process.on("message", (output) => {
+      if (output === heard) resolve();
     });
     // The send fails if the supervisor has just been killed.
     const sent = (error: Error | null) => error && followWatcher();

@@ -45,7 +45,7 @@ export function readColumn(
   if (stated !== undefined) return readAs(stated, column, reader);
   if (reader.texts) return numberCells(column, reader) ?? writtenCells(column, reader);
   const stored = reader.storedTypes[column.at];
-  if (stored === "text" && reader.isWorkbook) tellOfStoredText(column, reader);
+  if (stored === "text" && reader.isWorkbook) warnOfNumbersAsText(column, reader);
   return stored === undefined ? readInferred(column, reader) : readAs(stored, column, reader);
 }
 
@@ -89,7 +89,7 @@ function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unkn
     const why = `${column.name} must be ${type === "int" ? "an" : "a"} ${type}, but is ${written}`;
     throw new TableError(path, rows[at]?.line, why);
   });
-  if (type !== "text") tellOfThousands(column, reader);
+  if (type !== "text") warnOfThousands(column, reader);
   return values;
 }
 
@@ -98,29 +98,29 @@ function readInferred(column: ColumnPlace, reader: TableReader): unknown[] {
   const cells = numberCells(column, reader);
   if (cells === undefined) {
     const doubt = reader.isPython ? pythonDoubt(column, reader) : javaScriptDoubt(column, reader);
-    if (doubt === undefined) tellOfText(column, reader);
-    else tell(column, doubt, reader);
+    if (doubt === undefined) warnOfTextColumn(column, reader);
+    else warn(column, doubt, reader);
     return written.map((cell) => (cell === "n/a" ? null : cell));
   }
   const same = findSameNumber(cells, reader.isPython);
   if (same !== undefined) {
     const what = `stays text, since ${same.join(" and ")} would become one number`;
-    tell(column, `${what}; ${typeAdvice("number", column, reader)}`, reader);
+    warn(column, `${what}; ${typeAdvice("number", column, reader)}`, reader);
     return written;
   }
   const sample = cells.find(looksLikeName);
   if (sample !== undefined) {
     const what = `has ${sample}, which was read as ${Number(sample)}`;
-    tell(column, `${what}; ${typeAdvice("text", column, reader)}`, reader);
+    warn(column, `${what}; ${typeAdvice("text", column, reader)}`, reader);
   }
-  tellOfThousands(column, reader);
+  warnOfThousands(column, reader);
   return cells.map((cell) => {
     const value = parseInputNumber(cell) ?? Number.NaN;
     return reader.isPython ? pythonNumber(value, cell) : value;
   });
 }
 
-const tell = ({ name }: ColumnPlace, what: string, { path, onWarning }: TableReader): void =>
+const warn = ({ name }: ColumnPlace, what: string, { path, onWarning }: TableReader): void =>
   onWarning(`${path}: ${name} ${what}`);
 
 function typeAdvice(type: ValueType, { name }: ColumnPlace, { advice }: TableReader): string {
@@ -158,24 +158,24 @@ function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefin
 }
 
 /** Warns about numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
-function tellOfStoredText(column: ColumnPlace, reader: TableReader): void {
+function warnOfNumbersAsText(column: ColumnPlace, reader: TableReader): void {
   const doubt = reader.isPython ? pythonDoubt(column, reader) : undefined;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
   // `007` and `1.10` are stored as text in order to keep their digits.
   const isMeant = (cell: string) => /^\d+(?:\.\d+)?$/.test(cell) && String(Number(cell)) !== cell;
   const areNumbers = given.length > 0 && given.every(looksLikeNumber) && !given.some(isMeant);
-  if (doubt !== undefined) tell(column, doubt, reader);
+  if (doubt !== undefined) warn(column, doubt, reader);
   else if (areNumbers) {
     const how = canBe("number", column, reader)
       ? typeAdvice("number", column, reader)
       : "convert the cells to numbers there";
     const what = `stays text, since the workbook stores ${given[0]} as text`;
-    tell(column, `${what}; ${how}; ${typeAdvice("text", column, reader)}`, reader);
+    warn(column, `${what}; ${how}; ${typeAdvice("text", column, reader)}`, reader);
   }
 }
 
 /** Warns that `1.234` may mean 1234 in a file that uses decimal commas. */
-function tellOfThousands(column: ColumnPlace, reader: TableReader): void {
+function warnOfThousands(column: ColumnPlace, reader: TableReader): void {
   if (!reader.hasCommas) return;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
   const example = given.find((cell) => cell.includes("."));
@@ -185,11 +185,11 @@ function tellOfThousands(column: ColumnPlace, reader: TableReader): void {
   const what =
     `has ${example}, which was read as a fraction. If it is ${example.replace(".", "")}, ` +
     "save the column without thousands separators";
-  tell(column, what, reader);
+  warn(column, what, reader);
 }
 
 /** Warns if a mostly numeric column stays text. One typo can cause that, and `"34" + 1` is then `"341"`. */
-function tellOfText(column: ColumnPlace, reader: TableReader): void {
+function warnOfTextColumn(column: ColumnPlace, reader: TableReader): void {
   const cellOf = ({ cells }: Line) => cells[column.at] as string;
   const given = reader.rows.filter((row) => !isMissingText(cellOf(row)));
   const others = given.filter((row) => parseInputNumber(cellOf(row)) === undefined);
@@ -201,7 +201,7 @@ function tellOfText(column: ColumnPlace, reader: TableReader): void {
   const advice =
     words.length > 0 ? mixedAdvice(column, reader) : ". Save it as plain numbers, such as -1250.5";
   const where = `line ${first.line} says ${JSON.stringify(cellOf(first))}`;
-  tell(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
+  warn(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
 }
 
 /**
@@ -218,7 +218,7 @@ function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
 }
 
 /** Warns if the last row seems to sum up the others. */
-export function tellOfTotal(columns: readonly ColumnPlace[], reader: TableReader): void {
+export function warnOfTotalRow(columns: readonly ColumnPlace[], reader: TableReader): void {
   const { path, rows, onWarning } = reader;
   const numbersOf = (column: ColumnPlace) =>
     cellsFor("number", column, reader).map((cell) => parseInputNumber(cell) ?? Number.NaN);

@@ -82,16 +82,18 @@ it("keeps cells as text with the texts option, but normalizes decimal commas", (
 });
 
 it("warns about ambiguous values and encodings", () => {
-  const told = (content: string | Buffer) => read(content).warnings;
-  expect(told("id,age\na,34\nb,35\nc,34y\n")).toEqual([
+  const warningsOf = (content: string | Buffer) => read(content).warnings;
+  expect(warningsOf("id,age\na,34\nb,35\nc,34y\n")).toEqual([
     't.csv: age stays text, though most of it is numbers: line 4 says "34y"',
   ]);
   expect(read("mf\nsqrt\n0.5\n1.0\n", { advice: "shell" }).warnings[0]).toMatch(
     /rows\.jsonl#rows.*--input mf=/,
   );
-  expect(told("id\tage\na\t34,5\nb\t35,1\n")[0]).toContain('line 2 says "34,5"');
-  expect(told("id;mm\na;1.234\nb;17\n")[0]).toContain("If it is 1234, save the column without");
-  expect(told(Buffer.from("id,age\nJos\xe9,34\n", "latin1"))[0]).toContain('says "José,34"');
+  expect(warningsOf("id\tage\na\t34,5\nb\t35,1\n")[0]).toContain('line 2 says "34,5"');
+  expect(warningsOf("id;mm\na;1.234\nb;17\n")[0]).toContain(
+    "If it is 1234, save the column without",
+  );
+  expect(warningsOf(Buffer.from("id,age\nJos\xe9,34\n", "latin1"))[0]).toContain('says "José,34"');
 });
 
 it.each([

@@ -4,7 +4,7 @@
 import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
 import { counted } from "@acme/runtime/text";
-import { type ColumnPlace, readColumn, type TableReader, tellOfTotal } from "./column-values.js";
+import { type ColumnPlace, readColumn, type TableReader, warnOfTotalRow } from "./column-values.js";
 import { headerNote, isLike, isName } from "./header-search.js";
 import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { openTableFile } from "./table-file.js";
@@ -84,7 +84,7 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
     throw new TableError(path, header.line, `types names ${unknown}, but the columns are ${names}`);
   }
   const read = columns.map((column) => readColumn(column, stated.get(column.name), reader));
-  tellOfTotal(columns, reader);
+  warnOfTotalRow(columns, reader);
   return rows.map((_, row) => {
     return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]]));
   });

@@ -55,7 +55,7 @@ async function main(): Promise<number> {
       protocol: flags.protocol,
       deathTimeoutMs: deathTimeoutMs(flags),
       signal: leave.signal,
-      say,
+      print,
     });
   } catch (error) {
     if (leave.signal.aborted) return exitCodes.asked;
@@ -77,8 +77,8 @@ async function ownHost(scheduler: string): Promise<string> {
   }
 }
 
-const say = (line: string) => process.stderr.write(`acme-worker: ${line}\n`);
-const warn = (text: string) => say(`WARNING: ${text}`);
+const print = (line: string) => process.stderr.write(`acme-worker: ${line}\n`);
+const warn = (text: string) => print(`WARNING: ${text}`);
 
 async function run(
   flags: Flags,

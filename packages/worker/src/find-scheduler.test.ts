@@ -8,11 +8,11 @@ import { afterEach, beforeEach, expect, it } from "vitest";
 import { findScheduler, type SchedulerFlags } from "./find-scheduler.js";
 
 let folder: string;
-const said: string[] = [];
+const output: string[] = [];
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "acme-find-"));
   process.env.ACME_HOME = folder;
-  said.length = 0;
+  output.length = 0;
 });
 afterEach(() => {
   delete process.env.ACME_HOME;
@@ -28,7 +28,7 @@ const find = (flags: Partial<SchedulerFlags>) =>
     protocol: undefined,
     deathTimeoutMs: 1_000,
     signal: new AbortController().signal,
-    say: (line) => said.push(line),
+    print: (line) => output.push(line),
     ...flags,
   });
 
@@ -78,7 +78,7 @@ it.each([
 ])("waits for a cluster that comes later: %j", async (flags, waiting) => {
   setTimeout(() => announce("late", "tls://127.0.0.1:9"), 300);
   expect((await find(flags)).address).toBe("tls://127.0.0.1:9");
-  expect(said).toEqual([expect.stringMatching(waiting)]);
+  expect(output).toEqual([expect.stringMatching(waiting)]);
   await expect(find({ cluster: "never", deathTimeoutMs: 100 })).rejects.toMatchObject({
     code: "SCHEDULER_LOST",
   });
@@ -97,7 +97,7 @@ it("waits for a file that is absent or still empty", async () => {
   setTimeout(() => writeFileSync(file, ""), 50);
   setTimeout(() => writeFileSync(file, '{"address":"tcp://a:1"}'), 300);
   expect(await find({ schedulerFile: file })).toMatchObject({ address: "tcp://a:1" });
-  expect(said).toEqual([`waiting for a scheduler: No contact file at ${file}`]);
+  expect(output).toEqual([`waiting for a scheduler: No contact file at ${file}`]);
 });
 
 it("gives up after the death timeout, or when told to", async () => {

@@ -27,7 +27,7 @@ export interface SchedulerFlags {
   protocol: string | undefined;
   deathTimeoutMs: number | null;
   signal: AbortSignal;
-  say: (line: string) => void;
+  print: (line: string) => void;
 }
 
 /** A scheduler's address and credentials. */
@@ -39,7 +39,7 @@ export interface FoundScheduler {
 }
 
 /** One attempt to find the scheduler. A string result describes what is still missing. */
-type Look = () => FoundScheduler | string | Promise<FoundScheduler | string>;
+type FindAttempt = () => FoundScheduler | string | Promise<FoundScheduler | string>;
 
 /**
  * Polls until the scheduler is found.
@@ -48,13 +48,13 @@ type Look = () => FoundScheduler | string | Promise<FoundScheduler | string>;
  *   credentials
  */
 export async function findScheduler(flags: SchedulerFlags): Promise<FoundScheduler> {
-  const look = lookFor(flags);
-  const { deathTimeoutMs, signal, say } = flags;
+  const attempt = finderFor(flags);
+  const { deathTimeoutMs, signal, print } = flags;
   const startedMs = performance.now();
-  for (let looks = 0; ; looks++) {
-    const found = await look();
+  for (let attempts = 0; ; attempts++) {
+    const found = await attempt();
     if (typeof found !== "string") return found;
-    if (looks === 0) say(`waiting for a scheduler: ${found}`);
+    if (attempts === 0) print(`waiting for a scheduler: ${found}`);
     if (performance.now() - startedMs >= (deathTimeoutMs ?? Number.POSITIVE_INFINITY)) {
       throw new SchedulerLostError(`${found}. Is the scheduler running?`);
     }
@@ -62,15 +62,15 @@ export async function findScheduler(flags: SchedulerFlags): Promise<FoundSchedul
   }
 }
 
-function lookFor(flags: SchedulerFlags): Look {
+function finderFor(flags: SchedulerFlags): FindAttempt {
   const { schedulerFile, cluster } = flags;
-  if (flags.address !== undefined) return lookForAddress(flags.address, flags);
+  if (flags.address !== undefined) return addressFinder(flags.address, flags);
   if (cluster !== undefined) return () => orMissing(() => inCluster(cluster));
-  if (schedulerFile !== undefined) return () => lookInFile(schedulerFile, flags.security);
+  if (schedulerFile !== undefined) return () => findInFile(schedulerFile, flags.security);
   throw new UsageError("Give --cluster NAME, the address of a scheduler, or --scheduler-file");
 }
 
-function lookForAddress(text: string, flags: SchedulerFlags): Look {
+function addressFinder(text: string, flags: SchedulerFlags): FindAttempt {
   const { cluster, security, protocol } = flags;
   const scheme = protocol ?? (security === undefined ? undefined : "tls");
   const address = text.includes("://") || scheme === undefined ? text : `${scheme}://${text}`;
@@ -86,7 +86,7 @@ function inCluster(name: string): FoundScheduler {
   return { address, security, contactFile: directory?.files.contact };
 }
 
-async function lookInFile(
+async function findInFile(
   path: string,
   security: Security | undefined,
 ): Promise<FoundScheduler | string> {

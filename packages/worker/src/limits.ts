@@ -66,7 +66,7 @@ export const workerLimits = Object.freeze({
   /** How long a retired worker waits for running tasks to finish and their programs to clean up. */
   lastTasksMs: 5_000,
   /** The delay before logging that the scheduler is lost. */
-  tellLossMs: 1_000,
+  logLossDelayMs: 1_000,
   /** How long the worker tries to reconnect before it exits. */
   reconnectMs: 60_000,
   /** The timeout for a heartbeat's reply. */
@@ -84,12 +84,12 @@ export const workerLimits = Object.freeze({
   /** The most failed tasks kept for queries. */
   erredTasksKept: 1_000,
   /** How long reports of dropped values may be delayed while tasks are being started. */
-  tellDroppedMs: 100,
+  reportDroppedDelayMs: 100,
   /** How long `task-finished` may be delayed if a dependent shorter than `quickMs` is already running. */
-  tellFollowedMs: 5,
+  reportFinishedDelayMs: 5,
   quickMs: 1,
   /** The most transfer and disk timings reported with one task. */
-  movesTold: 100,
+  maxReportedTimings: 100,
   /** The number of recent transitions kept for `get_story`. */
   storyEntries: 4_096,
 });
@@ -159,7 +159,7 @@ export const execLimits = Object.freeze({
   /** Before a task shorter than this, results may wait until the executor yields or reaches its last task. */
   shortMs,
   /** The interval at which the control thread polls for delayed results. */
-  lookMs: knownMs,
+  pollMs: knownMs,
   /** How long to wait for a dead child process's pipes to drain. */
   drainMs: 200,
   /** The delay after an executor fails to start. It doubles up to `startRetryMaxMs`. */
@@ -172,7 +172,7 @@ export const execLimits = Object.freeze({
   /** Last bytes of a child's stderr that are kept, to tell why it died. */
   stderrTailBytes: 8 * KiB,
   /** Memory is checked each time this many bytes have been received or released. */
-  lookEveryBytes: 32 * MiB,
+  checkEveryBytes: 32 * MiB,
   /** Garbage is collected when the process has grown by half, and by at least this much. */
   garbageBytes: 128 * MiB,
   /** Garbage is also collected when the process has grown by this fraction of the memory limit. */
@@ -196,7 +196,7 @@ export const execLimits = Object.freeze({
   /** How long the first profile request waits for samples if tasks are running. */
   firstSamplesMs: 500,
   /** The interval at which the profiler looks for new executors. */
-  lookForThreadsMs: 250,
+  syncExecutorsMs: 250,
   /** The longest wait for samples from an executor in uninterruptible code. */
   samplesAnswerMs: 1_000,
   /** The largest fraction of a thread's time spent on delivering samples to polling requests. */
@@ -232,7 +232,7 @@ export const argumentLimits = Object.freeze({
   stringLength: 200,
   textLength: 1_000,
   /** Above this size, excluding buffers, only types are shown, because inspecting the values would be slow. */
-  lookedBytes: 256 * KiB,
+  inspectedBytesMax: 256 * KiB,
 });
 
 /** The timings of connections and processes. */
@@ -302,7 +302,7 @@ export const doctorLimits = Object.freeze({
   /** The oldest node that works: major, minor. */
   node: [20, 19] as const,
   /** The recommended Node version, which caches compiled code between starts. */
-  nodeWished: 22,
+  recommendedNode: 22,
   /** The minor version of glibc 2 that official Node builds need. */
   glibcMinor: 28,
   openFiles: 4_096,

@@ -15,8 +15,8 @@ const awayMs = 30_000;
 export async function controllerAway(findings: Findings, farm: SlurmFarm): Promise<void> {
   await using cluster = await clusterOf(workers);
   await using client = await Client.connect(cluster);
-  const said: string[] = [];
-  cluster.on("log", ({ text }) => said.push(text));
+  const output: string[] = [];
+  cluster.on("log", ({ text }) => output.push(text));
   const names = phasesOf(cluster, "up").map(({ name }) => name);
   const numbers = Array.from({ length: tasks }, (_, i) => i);
   const values = client.gather(client.map(slow, [numbers], { args: [taskMs] }));
@@ -32,11 +32,11 @@ export async function controllerAway(findings: Findings, farm: SlurmFarm): Promi
   const moreAfterMs = Math.round(performance.now() - startedMs);
   const right = (await values).filter((value, x) => value === x + 1).length;
   const kept = names.every((name) => phasesOf(cluster, "up").some((job) => job.name === name));
-  findings.note("controller away", { awayMs, right, kept, moreAfterMs, said });
+  findings.note("controller away", { awayMs, right, kept, moreAfterMs, said: output });
   findings.check(right === tasks, `controller away: ${right} of ${tasks} tasks are right`);
   findings.check(kept, "controller away: a job was replaced");
-  const isSaid = said.some((text) => /controller|does not answer/.test(text));
-  findings.check(isSaid, `controller away: it was not said: ${said}`);
+  const hasWarned = output.some((text) => /controller|does not answer/.test(text));
+  findings.check(hasWarned, `controller away: it was not said: ${output}`);
 }
 
 async function slow(x: number, ms: number): Promise<number> {

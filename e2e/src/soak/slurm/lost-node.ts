@@ -112,7 +112,7 @@ export interface LossFigures {
   /** The same from the moment that SLURM knew of it. */
   readonly backAfterDownMs: number;
   /** What SLURM said of the lost job when its replacement was there. */
-  readonly slurmSaid: string;
+  readonly slurmStatus: string;
 }
 
 /** Takes the times of what follows a loss. Made right before it. */
@@ -147,7 +147,7 @@ class LossWatch {
     };
     await until("the job is back", isBack, 90_000);
     const backAfterMs = this.#now();
-    const slurmSaid = (await this.#farm.squeue())
+    const slurmStatus = (await this.#farm.squeue())
       .filter(({ id }) => this.#lost.includes(id))
       .map(({ state }) => state);
     const downAfterMs = await down;
@@ -156,7 +156,7 @@ class LossWatch {
       downAfterMs,
       backAfterMs,
       backAfterDownMs: backAfterMs - (downAfterMs ?? 0),
-      slurmSaid: slurmSaid.join(", "),
+      slurmStatus: slurmStatus.join(", "),
     };
   }
 

@@ -38,14 +38,14 @@ async function outlive(
   const ledger = join(farm.shared, `walltime-${process.pid}.ledger`);
   rmSync(ledger, { force: true });
   let fewest = workers;
-  const look = () => {
+  const sample = () => {
     fewest = Math.min(fewest, cluster.nRegistered);
   };
-  const looking = setInterval(look, 50);
+  const sampler = setInterval(sample, 50);
   const numbers = Array.from({ length: tasks }, (_, i) => i);
   const beginMs = performance.now();
   const values = await client.gather(client.map(slow, [numbers], { args: [ledger, taskMs] }));
-  clearInterval(looking);
+  clearInterval(sampler);
   const tookS = Math.round((performance.now() - beginMs) / 1_000);
   const right = values.filter((value, x) => value === x).length;
   const repeated = [...countsIn(ledger).values()].filter((count) => count > 1).length;

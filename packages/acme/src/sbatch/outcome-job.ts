@@ -26,7 +26,7 @@ import { OutcomeJobError } from "../errors.js";
 import { sbatchLimits } from "../limits.js";
 import type { Directives } from "./directives.js";
 import { endMailOptions } from "./mail.js";
-import { say } from "./sbatch-messages.js";
+import { print } from "./sbatch-messages.js";
 import type { Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when it runs as that job. */
@@ -141,7 +141,7 @@ export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<v
   await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
     (error) =>
       isQuiet ||
-      say(
+      print(
         `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
           `even if the run does: ${complaintOf(error)}`,
       ),
@@ -151,7 +151,7 @@ export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<v
 export async function cancelOutcomeJob(job: string): Promise<void> {
   const { id, clusters } = placeOf(job);
   await slurm("scancel", [...clusters, id]).catch((error) =>
-    say(`WARNING: job ${id} is still in the queue, and will fail: ${complaintOf(error)}`),
+    print(`WARNING: job ${id} is still in the queue, and will fail: ${complaintOf(error)}`),
   );
 }
 
@@ -191,12 +191,12 @@ export async function runOutcomeJob([folder = "", checks]: readonly string[]): P
     const env = Object.fromEntries(inherited.map((name) => [name, process.env[name]]));
     await submitAfterRun(folder, { ...update, env: { ...env, ...update.env }, outcomeJob: id });
   }
-  say(`job ${id} succeeds`);
+  print(`job ${id} succeeds`);
   return 0;
 }
 
 function fail(id: string, cause: string): number {
-  say(`job ${id} fails: ${cause}`);
+  print(`job ${id} fails: ${cause}`);
   return 1;
 }
 
@@ -230,9 +230,9 @@ async function requeue(id: string, jobs: readonly string[]): Promise<number> {
     ids.length === 0
       ? ""
       : `; scontrol update JobId=$1 Dependency=afterany:${ids.join(":")} || true`;
-  say(`job ${id} has started before the run has ended, and is requeued`);
+  print(`job ${id} has started before the run has ended, and is requeued`);
   await slurm("sh", ["-c", `trap '' TERM; scontrol requeue $1 || exit${update}`, "sh", id]).catch(
-    (error) => say(`job ${id} fails, because it cannot be requeued: ${complaintOf(error)}`),
+    (error) => print(`job ${id} fails, because it cannot be requeued: ${complaintOf(error)}`),
   );
   return 1;
 }

@@ -45,7 +45,7 @@ import {
   firstWarnings,
   followText,
   nothingToDoText,
-  say,
+  print,
   stepBeforeWarning,
   submittedText,
   thenWarning,
@@ -138,12 +138,12 @@ class SbatchCommand {
     });
     for (const text of variableNotes(script, stored?.script)) {
       if (text.startsWith("WARNING")) this.#warnsOfVariable = true;
-      if (text.startsWith("WARNING") || flags.dryRun) say(text);
+      if (text.startsWith("WARNING") || flags.dryRun) print(text);
       else this.#notes.push(text);
     }
     const options = optionsOf(submission, flags, this.#folder);
     const warnings = stored === undefined ? firstWarnings(submission, options) : [];
-    for (const text of [...warnings, ...thenWarning(flags.then)]) say(`WARNING: ${text}`);
+    for (const text of [...warnings, ...thenWarning(flags.then)]) print(`WARNING: ${text}`);
     const isBehindRun =
       stored !== undefined && !flags.dryRun && (await takesWaiting(resolve(this.#folder)));
     const awaited = isBehindRun
@@ -157,11 +157,11 @@ class SbatchCommand {
     const { detached } = await waitForRun(resolve(this.#folder));
     const left = await unfinished();
     if (left.length === 0 && detached?.state !== "died") {
-      if (hasCalls) this.#say(`the submitted indices of ${this.#name} are done`);
+      if (hasCalls) this.#print(`the submitted indices of ${this.#name} are done`);
       return 0;
     }
     const log = mayBeRefused && detached ? `, and for its submission ${detached.log}` : "";
-    say(unfinishedText(left, await this.#runName()) + log);
+    print(unfinishedText(left, await this.#runName()) + log);
     return detached?.state === "cancelled" ? 130 : 1;
   }
 
@@ -231,8 +231,8 @@ class SbatchCommand {
     });
     const whyJobPerCall = local ? undefined : this.#whyJobPerCall;
     if (dryRun) {
-      if (whyJobPerCall) say(`each index gets a job of its own, because ${whyJobPerCall}`);
-      for (const line of translation(script, states, options)) say(line);
+      if (whyJobPerCall) print(`each index gets a job of its own, because ${whyJobPerCall}`);
+      for (const line of translation(script, states, options)) print(line);
       await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
     }
@@ -253,18 +253,19 @@ class SbatchCommand {
     const work = { isComplete, keepsResults, update: update ? this.#stored(true) : undefined };
     if (keepsResults && directives.has("dependency")) {
       for (const text of stepBeforeWarning(plan, directives.has("parsable")))
-        say(`WARNING: ${text}`);
+        print(`WARNING: ${text}`);
     }
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detached, script: { outcomeJob, only } }),
     );
     const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
-    if (isComplete) this.#say(nothingToDoText(submitted, this.#submission, this.#warnsOfVariable));
-    else await this.#saySubmitted(submittedText(submitted));
+    if (isComplete)
+      this.#print(nothingToDoText(submitted, this.#submission, this.#warnsOfVariable));
+    else await this.#printSubmitted(submittedText(submitted));
     const mail = run.job && beginMail(directives, jobName, run.job);
     if (mail) {
       await promisify(exec)(mail).catch(({ stderr }) =>
-        say(`WARNING: no mail at the start: ${stderr}`),
+        print(`WARNING: no mail at the start: ${stderr}`),
       );
     }
     const unfinished = async () => {
@@ -298,14 +299,14 @@ class SbatchCommand {
     const refusal = await this.#refusal(stored, plan, states);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
-    if (refusal !== undefined) say(`WARNING: ${laterRefusalText(refusal.reasons)}`);
+    if (refusal !== undefined) print(`WARNING: ${laterRefusalText(refusal.reasons)}`);
     const waiting = this.#stored(false);
     const work = { isComplete: false, keepsResults: true, isHeld: true };
     const [, job] = await this.#withOutcomeJob(work, (outcomeJob) =>
       submitAfterRun(resolve(this.#folder), { ...waiting, outcomeJob }),
     );
     const stands = job === undefined ? "" : `, for which job ${job} stands,`;
-    await this.#saySubmitted(
+    await this.#printSubmitted(
       `${waiting.text}${stands} will be submitted when its running indices have ended`,
     );
     // A plan also shows outdated results, which remain if the waiting command is refused.
@@ -357,19 +358,19 @@ class SbatchCommand {
   }
 
   /** Reports a submission. The size of its jobs takes one of the three lines, and the end of `--wait` another. */
-  async #saySubmitted(text: string): Promise<void> {
+  async #printSubmitted(text: string): Promise<void> {
     const follow = followText(await this.#runName());
-    if (this.#waits) this.#say(`${text}; ${follow}`);
-    else this.#say(text, follow);
+    if (this.#waits) this.#print(`${text}; ${follow}`);
+    else this.#print(text, follow);
   }
 
   #runName(): Promise<string> {
     return shortestName(this.#folder, this.#submission.path);
   }
 
-  #say(first: string, ...others: readonly string[]): void {
+  #print(first: string, ...others: readonly string[]): void {
     if (this.#submission.directives.has("quiet")) return;
-    for (const line of [[first, ...this.#notes.splice(0)].join("; "), ...others]) say(line);
+    for (const line of [[first, ...this.#notes.splice(0)].join("; "), ...others]) print(line);
   }
 }
 

@@ -15,7 +15,7 @@ import { ownOptions } from "./sbatch-options.js";
 import { hidingCommand, jobHabitWarnings } from "./script-habits.js";
 import type { Submission } from "./submission.js";
 
-export const say = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
+export const print = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
 const namedIndices = (states: readonly IndexState[]): string =>
   indicesName(states.map(({ index }) => index));

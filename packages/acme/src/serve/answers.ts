@@ -5,7 +5,7 @@ import type { Writable } from "node:stream";
 import type { ServeEvent } from "@acme/protocol";
 import { commandLimits } from "../limits.js";
 
-type ValueFacts = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
+type ValueMetadata = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
 
 export class Answers {
   readonly #stream: Writable;
@@ -35,11 +35,11 @@ export class Answers {
     stream.write(`${JSON.stringify(event)}\n`);
   }
 
-  tell(event: ServeEvent): Promise<void> {
+  send(event: ServeEvent): Promise<void> {
     return this.write(event);
   }
 
-  async tellValue(pickle: Uint8Array, facts: ValueFacts): Promise<void> {
+  async sendValue(pickle: Uint8Array, metadata: ValueMetadata): Promise<void> {
     const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
     const { servedPieceBytes } = commandLimits;
     for (let at = 0; at < bytes.length; at += servedPieceBytes) {
@@ -48,6 +48,6 @@ export class Answers {
         base64: bytes.toString("base64", at, at + servedPieceBytes),
       });
     }
-    await this.#gather({ event: "value", ...facts });
+    await this.#gather({ event: "value", ...metadata });
   }
 }

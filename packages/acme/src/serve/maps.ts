@@ -84,11 +84,11 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
   const run: MapRun<unknown, Output> = pmap.run({
     ...options,
     // Send the final counts at once, so that they are shown above the closing messages.
-    onProgress: ({ done, total }) => void (done === total && tell()),
+    onProgress: ({ done, total }) => void (done === total && print()),
   });
   const hasBegun = () => run.dashboard !== undefined || run.report.done > 0;
-  const tell = () => hasBegun() && answers.tell(progressOf(run));
-  const timer = setInterval(tell, commandLimits.servedProgressMs);
+  const print = () => hasBegun() && answers.send(progressOf(run));
+  const timer = setInterval(print, commandLimits.servedProgressMs);
   const paths = new Array<string | null>(Number.isFinite(pmap.nInputs) ? pmap.nInputs : 0).fill(
     null,
   );
@@ -96,11 +96,11 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
     for await (const call of run) {
       if ("path" in call) paths[call.index] = call.path as string;
       if (!("value" in call)) continue;
-      await answers.tellValue(call.value as Uint8Array, { position: call.index, isTrusted: true });
+      await answers.sendValue(call.value as Uint8Array, { position: call.index, isTrusted: true });
     }
   } finally {
     clearInterval(timer);
-    await tell();
+    await print();
   }
   const container = run.resultsContainer ?? null;
   return { computed: options.output === "memory" ? null : await run.conclusion(paths), container };

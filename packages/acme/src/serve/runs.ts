@@ -39,11 +39,11 @@ export class RunReader {
     const { folder, name } = await this.#unlessUpdated(request);
     const results = await readResults(folder, { name });
     for await (const text of results.pythonLines())
-      await this.#answers.tell({ event: "rows", text });
+      await this.#answers.send({ event: "rows", text });
     const { columns, inputColumns, warnings } = results;
-    const facts = { columns, inputColumns, warnings };
-    if (!request.withLayout) return facts;
-    return { ...facts, layout: await results.pythonLayout(), memoryBytes: machineMemoryBytes() };
+    const metadata = { columns, inputColumns, warnings };
+    if (!request.withLayout) return metadata;
+    return { ...metadata, layout: await results.pythonLayout(), memoryBytes: machineMemoryBytes() };
   }
 
   async report(request: OfRun & { readonly op: "report" }): Promise<string> {
@@ -64,8 +64,8 @@ export class RunReader {
   /** Sends at least one result of a range. Stops early at an unreadable result or at the size limit. */
   async values(request: OfRun & { readonly op: "values" }): Promise<void> {
     let bytes = 0;
-    for await (const { pickle, ...facts } of this.#values.read(request, positionsOf(request))) {
-      await this.#answers.tellValue(pickle, facts);
+    for await (const { pickle, ...metadata } of this.#values.read(request, positionsOf(request))) {
+      await this.#answers.sendValue(pickle, metadata);
       bytes += pickle.byteLength;
       if (bytes >= commandLimits.servedValuesBytes) return;
     }
@@ -77,18 +77,18 @@ export class RunReader {
 
   async wait({ folder, name }: OfRun, signal: AbortSignal): Promise<object> {
     const ending = waitForRun(folder, { name });
-    const { servedLookMs, servedLookShare } = commandLimits;
+    const { servePollMs, servePollShare } = commandLimits;
     for (;;) {
       const startMs = performance.now();
-      const looking = describeRun(folder, { name }).then((run) =>
-        this.#answers.tell(progressOf(run)),
+      const polling = describeRun(folder, { name }).then((run) =>
+        this.#answers.send(progressOf(run)),
       );
-      const pause = () => Math.max(servedLookMs, (performance.now() - startMs) / servedLookShare);
-      const paused = looking.then(() => sleep(pause(), undefined, { signal }));
+      const pause = () => Math.max(servePollMs, (performance.now() - startMs) / servePollShare);
+      const paused = polling.then(() => sleep(pause(), undefined, { signal }));
       const ended = await Promise.race([ending, paused]);
       if (ended === undefined) continue;
-      await looking;
-      await this.#answers.tell(progressOf(ended));
+      await polling;
+      await this.#answers.send(progressOf(ended));
       return summaryOf(ended);
     }
   }
@@ -100,8 +100,8 @@ function* positionsOf({ from, to, skip }: OfRun & { readonly op: "values" }): Ge
 }
 
 /** Returns the description without the lists that grow with the number of calls. */
-function summaryOf({ paths, inputs, failures, ...facts }: RunDescription): object {
-  return { ...facts, failures: failures.slice(0, commandLimits.failuresShown) };
+function summaryOf({ paths, inputs, failures, ...metadata }: RunDescription): object {
+  return { ...metadata, failures: failures.slice(0, commandLimits.failuresShown) };
 }
 
 function progressOf({ calls, done, failed, failures, detached }: RunDescription): ServeEvent {

@@ -16,7 +16,7 @@ import { setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import { Answers } from "./answers.js";
-import { errorFacts } from "./error-facts.js";
+import { errorFields } from "./error-fields.js";
 import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
@@ -73,7 +73,7 @@ class Session {
   async answer(request: ServeRequest | undefined, signal: AbortSignal): Promise<void> {
     const outcome = await this.#carryOut(request, signal).then(
       (result) => ({ result: result ?? null }),
-      (error: unknown) => ({ error: errorFacts(error, signal) }),
+      (error: unknown) => ({ error: errorFields(error, signal) }),
     );
     const cluster = currentClient()?.schedulerAddress ?? null;
     await this.#answers.write({ id: request?.id ?? null, ...outcome, cluster });

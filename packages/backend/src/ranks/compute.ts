@@ -54,7 +54,7 @@ export async function compute(
     options.interface === undefined
       ? await addressTowards(parseAddress(found.address).host)
       : await interfaceAddress(options.interface);
-  tell(worker, {
+  send(worker, {
     type: "start",
     options: {
       security: found.security,
@@ -71,7 +71,7 @@ export async function compute(
       logLevel: "silent",
     },
   });
-  tell(worker, { type: "scheduler", address: found.address });
+  send(worker, { type: "scheduler", address: found.address });
   const code = await Promise.race([ended, asked]);
   if (worker.exitCode === null && worker.signalCode === null) {
     worker.kill("SIGTERM");
@@ -87,7 +87,7 @@ export async function compute(
   return code;
 }
 
-const tell = (worker: ChildProcess, message: ToWorkerProcess): void =>
+const send = (worker: ChildProcess, message: ToWorkerProcess): void =>
   void worker.send(message, () => {});
 
 function exitCode(code: number | null, signal: NodeJS.Signals | null): number {

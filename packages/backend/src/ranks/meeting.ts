@@ -38,7 +38,7 @@ interface FoundScheduler {
 export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<FoundScheduler> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
-    const found = await lookAt(path, run);
+    const found = await readSchedulerFile(path, run);
     if (typeof found !== "string") return found;
     if (performance.now() >= endMs) {
       throw new RanksApartError(
@@ -46,7 +46,7 @@ export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<F
           "that file: start the program in a shared one, or give openBackend({ sharedFolder })",
       );
     }
-    await sleep(backendLimits.lookMs);
+    await sleep(backendLimits.pollMs);
   }
 }
 
@@ -56,7 +56,7 @@ export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<F
  * @throws RanksApartError if another active run has the same id
  */
 export async function refuseTaken({ path, run }: Meeting): Promise<void> {
-  if (typeof (await lookAt(path, run)) === "string") return;
+  if (typeof (await readSchedulerFile(path, run)) === "string") return;
   throw new RanksApartError(
     `another run uses ${path}, and the launcher gives nothing to tell their ranks apart: start ` +
       "each run in a folder of its own, or give each its own openBackend({ sharedFolder })",
@@ -64,7 +64,7 @@ export async function refuseTaken({ path, run }: Meeting): Promise<void> {
 }
 
 /** Returns the scheduler that the file names, or a string that explains why it cannot be used. */
-async function lookAt(path: string, run: string): Promise<FoundScheduler | string> {
+async function readSchedulerFile(path: string, run: string): Promise<FoundScheduler | string> {
   if (!existsNow(path)) return `there is no ${path}`;
   try {
     const contact = readContactFile(path);

@@ -42,7 +42,7 @@ export async function openRanks(
   endWithLauncher();
   if (rank > 0) {
     const tight = threadsPerRank && rank === 1 && boundTooTightly(launcher, threadsPerRank);
-    if (tight) say(tight);
+    if (tight) print(tight);
     process.exit(await computing(meeting, launcher, options));
   }
   const { startRankZero } = await import("./rank-zero.js");
@@ -60,10 +60,10 @@ export async function openRanks(
 /** Exits when the launcher dies. A killed launcher would otherwise leave its ranks running. */
 function endWithLauncher(): void {
   const parent = process.ppid;
-  const look = () => {
+  const checkParent = () => {
     if (process.ppid !== parent) process.exit(1);
   };
-  setInterval(look, backendLimits.parentMs).unref();
+  setInterval(checkParent, backendLimits.parentMs).unref();
 }
 
 /** Runs calls on this rank, alone or together with other ranks, and returns the rank's exit code. */
@@ -80,9 +80,9 @@ async function computing(
     return await compute(meeting, rank, options);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
-    say(`rank ${rank}: ${error.message}`);
+    print(`rank ${rank}: ${error.message}`);
     return 1;
   }
 }
 
-const say = (text: string): void => standardError.write(`acme: ${text}\n`);
+const print = (text: string): void => standardError.write(`acme: ${text}\n`);

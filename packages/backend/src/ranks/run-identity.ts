@@ -34,9 +34,9 @@ export function runIdentity(
 ): string {
   const isOfSlurm = env.SLURM_STEP_ID !== undefined && env.PMI_FD === undefined;
   const names = kind === "openmpi" ? ofOpenMpi : ofSlurm;
-  const told = names.map((name) => env[name] ?? "");
+  const values = names.map((name) => env[name] ?? "");
   const launch = kind === "pmi" && !isOfSlurm ? launchOf(size, env, ancestry()) : "";
-  const parts = [kind, String(size), ...told, launch];
+  const parts = [kind, String(size), ...values, launch];
   return createHash("sha256").update(parts.join("\n")).digest("hex").slice(0, 16);
 }
 

@@ -16,7 +16,7 @@ import {
   readResult,
   refuseFolder,
 } from "./program-result.js";
-import { factsOf, fillCall, wordsOf } from "./run-command.js";
+import { builtinValuesOf, fillCall, wordsOf } from "./run-command.js";
 import { give, type ProgramEnd, type ProgramStart } from "./start-program.js";
 
 type Words = Pick<ProgramStart, "program" | "args" | "env">;
@@ -34,13 +34,14 @@ export async function runAttachedProgram(
   inputs: readonly unknown[],
   { stop, onLine }: Attachment,
 ): Promise<unknown> {
-  const facts = factsOf(programContext());
+  const builtins = builtinValuesOf(programContext());
   // Disable logging, so that the run's own log file stays unchanged.
-  const call = { ...fillCall(spec, inputs, facts), log: undefined };
+  const call = { ...fillCall(spec, inputs, builtins), log: undefined };
   const words = await wordsOf(call);
   onLine(shellLine(call, words));
   refuseFolder(call);
-  const checkMade = spec.files && watchDeclared(spec.files, { inputs, facts, folder: call.folder });
+  const checkMade =
+    spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
   const output = new ProgramOutput(call, () => {});
   const end = await runToEnd(call, words, output.listeners.onOutput, stop);
   const { text, fault } = output;

@@ -8,7 +8,7 @@ import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { AcmeError, ArgumentError } from "@acme/protocol";
 import { entriesIn, existsNow, statNow } from "@acme/runtime/files";
-import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
+import { type BuiltinValues, fillWords, readTemplate, type Template } from "./template.js";
 
 /** Input and output files of each call: paths, folders or globs with placeholders, as `"data/{subject}.nii"`. */
 export interface DeclaredFilesOptions {
@@ -65,7 +65,7 @@ export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | und
 /** The properties of a call that determine the paths of its files. */
 export interface CallPlace {
   readonly inputs: readonly unknown[];
-  readonly facts: CallFacts;
+  readonly facts: BuiltinValues;
   /** The base folder for relative paths. */
   readonly folder: string;
 }

@@ -240,7 +240,7 @@ function spawnFile({ libc, attributes }: Prepared, spawn: Spawn): number {
 }
 
 /** Polling interval for programs that close their streams early, or whose children keep the streams open. */
-const lookMs = 100;
+const pollMs = 100;
 const pauseMs = 0.05;
 const neverWoken = new Int32Array(new SharedArrayBuffer(4));
 
@@ -251,28 +251,28 @@ const neverWoken = new Int32Array(new SharedArrayBuffer(4));
  * @param closed - resolves when the streams close; undefined if they are already closed
  */
 function endOf(libc: Libc, pid: number, closed: Promise<unknown> | undefined): Promise<ProgramEnd> {
-  const known = closed === undefined ? lookSoon(libc, pid) : undefined;
+  const known = closed === undefined ? waitBriefly(libc, pid) : undefined;
   if (known !== undefined) return Promise.resolve(known);
   return new Promise((resolve) => {
     let isKnown = false;
-    const tell = (end: ProgramEnd | undefined) => {
+    const reportEnd = (end: ProgramEnd | undefined) => {
       if (end === undefined) return;
       isKnown = true;
       clearInterval(timer);
       resolve(end);
     };
-    const timer = setInterval(() => tell(look(libc, pid)), lookMs);
-    void closed?.then(() => isKnown || tell(lookSoon(libc, pid)));
+    const timer = setInterval(() => reportEnd(pollExit(libc, pid)), pollMs);
+    void closed?.then(() => isKnown || reportEnd(waitBriefly(libc, pid)));
   });
 }
 
 /** Blocks for up to `soonMs` until the process exits. Returns undefined if it is still running. */
-function lookSoon(libc: Libc, pid: number): ProgramEnd | undefined {
+function waitBriefly(libc: Libc, pid: number): ProgramEnd | undefined {
   const untilMs = performance.now() + soonMs;
-  let end = look(libc, pid);
+  let end = pollExit(libc, pid);
   while (end === undefined && performance.now() < untilMs) {
     Atomics.wait(neverWoken, 0, 0, pauseMs);
-    end = look(libc, pid);
+    end = pollExit(libc, pid);
   }
   return end;
 }
@@ -280,7 +280,7 @@ function lookSoon(libc: Libc, pid: number): ProgramEnd | undefined {
 /** `struct rusage`, whose fields are all of the type `long`. */
 const rusage = /64|390x/.test(process.arch) ? new BigInt64Array(18) : new Int32Array(18);
 
-function look(libc: Libc, pid: number): ProgramEnd | undefined {
+function pollExit(libc: Libc, pid: number): ProgramEnd | undefined {
   const status = new Int32Array(1);
   const found = libc.wait4(pid, status, noHang, rusage);
   if (found === 0) return undefined;

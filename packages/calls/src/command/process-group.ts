@@ -68,17 +68,17 @@ export class GroupGuard {
    */
   begin(gracePeriodMs: number): string {
     this.#programs += 1;
-    this.tell(`${this.#programs} ${Math.ceil(gracePeriodMs / 1_000)}`);
+    this.sendToGuard(`${this.#programs} ${Math.ceil(gracePeriodMs / 1_000)}`);
     return `${this.#shell.pid}.${this.#programs}`;
   }
 
   /** Reports that the program has finished, and returns the guard to the idle pool. */
   release(): void {
-    this.tell("done");
+    this.sendToGuard("done");
     if (this.#shell.stdin?.writable) GroupGuard.#idle.push(this);
   }
 
-  tell(line: number | string): void {
+  sendToGuard(line: number | string): void {
     this.#shell.stdin?.write(`${line}\n`);
   }
 }
@@ -94,14 +94,14 @@ export class ProcessGroup {
     this.#pid = pid;
     this.#guard = guard;
     this.#gracePeriodMs = gracePeriodMs;
-    guard.tell(pid);
+    guard.sendToGuard(pid);
   }
 
   /** Sends SIGTERM, and SIGKILL after the grace period. Runs only once, as a second SIGTERM could disturb cleanup. */
   stop(): Promise<void> {
     this.#stopped ??= (async () => {
       signalGroup(this.#pid, "SIGTERM");
-      this.#guard.tell("stopping");
+      this.#guard.sendToGuard("stopping");
       if ((await this.#survivors()).length > 0) signalGroup(this.#pid, "SIGKILL");
     })();
     return this.#stopped;

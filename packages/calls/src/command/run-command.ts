@@ -24,7 +24,7 @@ import {
 } from "./program-result.js";
 import { ScriptCall } from "./script-call.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
-import { type CallFacts, fillText, fillWords, type Template } from "./template.js";
+import { type BuiltinValues, fillText, fillWords, type Template } from "./template.js";
 import { UsageMeter } from "./usage-meter.js";
 
 /**
@@ -46,12 +46,13 @@ async function runProgram(
   inputs: readonly unknown[],
   context: ProgramContext,
 ): Promise<unknown> {
-  const facts = factsOf(context);
-  const call = fillCall(spec, inputs, facts);
+  const builtins = builtinValuesOf(context);
+  const call = fillCall(spec, inputs, builtins);
   const { signal } = context;
   signal.throwIfAborted();
   refuseFolder(call);
-  const checkMade = spec.files && watchDeclared(spec.files, { inputs, facts, folder: call.folder });
+  const checkMade =
+    spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
   const script = spec.script && new ScriptCall(spec.script, call, context);
   try {
     const value = await runToEnd(call, context, script);
@@ -108,7 +109,7 @@ async function runToEnd(
 }
 
 /** Returns the values of built-in placeholders such as `{seed}`. */
-export function factsOf(context: ProgramContext): CallFacts {
+export function builtinValuesOf(context: ProgramContext): BuiltinValues {
   const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
   return { taskId, seed, seed31, attempt, outputDir };
 }
@@ -163,22 +164,22 @@ function ownEnvironment(): Record<string, string | undefined> {
 export function fillCall(
   spec: CommandSpec,
   inputs: readonly unknown[],
-  facts: CallFacts,
+  builtins: BuiltinValues,
 ): ProgramCall {
   const fill = (template: Template | null) =>
-    template === null ? undefined : fillText(template, inputs, facts);
+    template === null ? undefined : fillText(template, inputs, builtins);
   const given = fill(spec.cwd);
   const there = existsSync(spec.defaultCwd) ? spec.defaultCwd : process.cwd();
   const folder = given === undefined ? there : resolve(there, given);
   const log = fill(spec.log);
   return {
     spec,
-    program: fillText(spec.program, inputs, facts),
-    args: spec.args.flatMap((template) => fillWords(template, inputs, facts)),
+    program: fillText(spec.program, inputs, builtins),
+    args: spec.args.flatMap((template) => fillWords(template, inputs, builtins)),
     host: hostname(),
     folder,
     env: Object.fromEntries(
-      spec.env.map(([name, value]) => [name, fillText(value, inputs, facts)]),
+      spec.env.map(([name, value]) => [name, fillText(value, inputs, builtins)]),
     ),
     stdin: fill(spec.stdin),
     log: log === undefined ? undefined : resolve(folder, log),

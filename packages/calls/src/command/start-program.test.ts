@@ -50,12 +50,12 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     const folder = temporaryFolder();
     const env = { PATH: process.env.PATH, ODD: "a=b\nc 'é", GONE: undefined };
     const line = 'pwd; printf "%s|" "$ODD" "$GONE-" "$@"; cat';
-    const told = await run("sh", ["-c", line, "x", "", "a  b", "$HOME\n"], {
+    const reported = await run("sh", ["-c", line, "x", "", "a  b", "$HOME\n"], {
       folder,
       env,
       stdin: "given",
     });
-    expect(told.output).toBe(`${folder}\na=b\nc 'é|-||a  b|$HOME\n|given`);
+    expect(reported.output).toBe(`${folder}\na=b\nc 'é|-||a  b|$HOME\n|given`);
     expect((await run("env", [], { env: { PATH: env.PATH, A: "1" } })).output).toBe(
       `PATH=${env.PATH}\nA=1\n`,
     );

@@ -98,9 +98,9 @@ it("knows how many inputs are needed", () => {
 });
 
 it("fills built-in placeholders unless an input has a field of that name", () => {
-  const facts = { taskId: 7, seed: 11, seed31: 5, attempt: 2, outputDir: undefined };
+  const builtins = { taskId: 7, seed: 11, seed31: 5, attempt: 2, outputDir: undefined };
   const filled = (word: string, ...inputs: unknown[]) =>
-    fillWords(readTemplate(word), inputs, facts);
+    fillWords(readTemplate(word), inputs, builtins);
   expect(filled("{taskId}.{attempt}.{seed}.log")).toEqual(["7.2.11.log"]);
   expect(filled("{taskId}", { taskId: "mine" })).toEqual(["mine"]);
   expect(() => filled("{outputDir}")).toThrow("no input has a field of that name");

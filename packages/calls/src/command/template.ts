@@ -85,16 +85,16 @@ function badBrace(word: string): ArgumentError {
 }
 
 /** The values of built-in placeholders, used if no input has a field of the same name. */
-export type CallFacts = Readonly<Record<(typeof factNames)[number], unknown>>;
+export type BuiltinValues = Readonly<Record<(typeof builtinNames)[number], unknown>>;
 
-const factNames = ["taskId", "seed", "seed31", "attempt", "outputDir"] as const;
-const isFact = (name: string | undefined): name is (typeof factNames)[number] =>
-  factNames.some((fact) => fact === name);
+const builtinNames = ["taskId", "seed", "seed31", "attempt", "outputDir"] as const;
+const isBuiltin = (name: string | undefined): name is (typeof builtinNames)[number] =>
+  builtinNames.some((builtin) => builtin === name);
 
 /** How many inputs a call must have at least. */
 export function inputsNeeded(templates: readonly Template[]): number {
   const places = templates.flat().filter((part) => typeof part !== "string");
-  const least = ({ at, fields }: Place) => (at !== null ? at + 1 : isFact(fields[0]) ? 0 : 1);
+  const least = ({ at, fields }: Place) => (at !== null ? at + 1 : isBuiltin(fields[0]) ? 0 : 1);
   return Math.max(0, ...places.map(least));
 }
 
@@ -106,15 +106,15 @@ export function inputsNeeded(templates: readonly Template[]): number {
 export function fillWords(
   template: Template,
   inputs: readonly unknown[],
-  facts?: CallFacts,
+  builtins?: BuiltinValues,
 ): string[] {
   const [only] = template;
   if (template.length === 1 && typeof only === "object" && only.isSpread) {
-    const list = valueAt(only, inputs, facts);
+    const list = valueAt(only, inputs, builtins);
     if (isList(list)) return Array.from(list, (value) => textOf(value, only.text));
     throw new CommandInputError(`${only.text} is ${kindOf(list)}, but ... needs a list`);
   }
-  return [fillText(template, inputs, facts)];
+  return [fillText(template, inputs, builtins)];
 }
 
 /**
@@ -125,11 +125,11 @@ export function fillWords(
 export function fillText(
   template: Template,
   inputs: readonly unknown[],
-  facts?: CallFacts,
+  builtins?: BuiltinValues,
 ): string {
   return template
     .map((part) =>
-      typeof part === "string" ? part : textOf(valueAt(part, inputs, facts), part.text),
+      typeof part === "string" ? part : textOf(valueAt(part, inputs, builtins), part.text),
     )
     .join("");
 }
@@ -141,12 +141,12 @@ const pathParts = new Map<string, (path: string) => string>([
   ["parent", dirname],
 ]);
 
-function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): unknown {
+function valueAt(place: Place, inputs: readonly unknown[], builtins?: BuiltinValues): unknown {
   const { at, fields, text } = place;
   if (at !== null && at >= inputs.length) {
     throw new CommandInputError(`${text} asks for input ${at}, but there are ${inputs.length}`);
   }
-  const start = at === null ? withField(fields[0] as string, inputs, facts) : inputs[at];
+  const start = at === null ? withField(fields[0] as string, inputs, builtins) : inputs[at];
   let value = start;
   for (const field of fields) {
     const part = typeof value === "string" ? pathParts.get(field) : undefined;
@@ -173,10 +173,10 @@ export function keyOf(value: unknown, name: string): string | undefined {
 }
 
 /** Returns the last input that has this field, because options come last. Falls back to the built-in values. */
-function withField(name: string, inputs: readonly unknown[], facts?: CallFacts): unknown {
+function withField(name: string, inputs: readonly unknown[], builtins?: BuiltinValues): unknown {
   const found = inputs.findLast((input) => keyOf(input, name) !== undefined);
   if (found !== undefined) return found;
-  if (facts !== undefined && isFact(name) && facts[name] !== undefined) return facts;
+  if (builtins !== undefined && isBuiltin(name) && builtins[name] !== undefined) return builtins;
   const names = inputs.flatMap((input) => (isPlainObject(input) ? Object.keys(input) : []));
   const there =
     names.length > 0 ? `there are ${names.join(", ")}` : "inputs without names are {0}, {1}, …";

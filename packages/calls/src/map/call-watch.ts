@@ -47,7 +47,7 @@ export interface WatchRules extends NativeRules {
 }
 
 /** A snapshot of paths. The value is undefined for a missing path, and `folder` for a directory. */
-type Look = Map<string, FileStamp | "folder" | undefined>;
+type Snapshot = Map<string, FileStamp | "folder" | undefined>;
 
 const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
 /** The gaps of the Python processes that are not observed as a whole. */
@@ -121,7 +121,7 @@ export class CallWatch implements CallFiles {
   readonly #call: WatchedCall;
   readonly #task: TaskRecords;
   /** Undefined until the call starts. */
-  #before: Look | undefined;
+  #before: Snapshot | undefined;
   /** The files of the call's program, or of its latest Python process: running out of memory starts another. */
   #reported: Partial<FilesLine> = {};
   /** Whether all writes of the call are known, so that none has to be guessed. */
@@ -139,14 +139,14 @@ export class CallWatch implements CallFiles {
     return this.#rules.command !== undefined && this.#rules.nativePaths !== undefined;
   }
 
-  start(look?: Look): void {
+  start(snapshot?: Snapshot): void {
     const { folder, revision, replaces, countsAttempts } = this.#rules;
     if (this.#before !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
     // outputs.
     const line = { state: "started", i: this.#call.id, revision } as const;
     if (replaces || countsAttempts) appendObserved(folder, [line], { syncs: false });
-    this.#before = look ?? this.#look();
+    this.#before = snapshot ?? this.#takeSnapshot();
   }
 
   /**
@@ -156,11 +156,11 @@ export class CallWatch implements CallFiles {
    * @param files - the files of the batch so far, to which this call's files are added
    */
   startInBatch(files: Set<string>): boolean {
-    const look = this.#before ?? this.#look();
-    const own = [...look].flatMap(([path, stamp]) => (typeof stamp === "object" ? path : []));
+    const snapshot = this.#before ?? this.#takeSnapshot();
+    const own = [...snapshot].flatMap(([path, stamp]) => (typeof stamp === "object" ? path : []));
     if (own.some((path) => files.has(path))) return false;
     for (const path of own) files.add(path);
-    this.start(look);
+    this.start(snapshot);
     return true;
   }
 
@@ -171,19 +171,19 @@ export class CallWatch implements CallFiles {
       this.#task.record({ state: "untouched", i: this.#call.id, revision });
   }
 
-  #look(): Look {
-    const look: Look = new Map();
+  #takeSnapshot(): Snapshot {
+    const snapshot: Snapshot = new Map();
     for (const path of this.#call.paths) {
       const found = statOf(path);
-      look.set(
+      snapshot.set(
         path,
         found?.isFile() ? stampFrom(path, found) : found?.isDirectory() ? "folder" : undefined,
       );
       for (const name of (this.#rules.folders.has(path) && filesInFolder(path)) || []) {
-        look.set(join(path, name), stampOf(join(path, name)));
+        snapshot.set(join(path, name), stampOf(join(path, name)));
       }
     }
-    return look;
+    return snapshot;
   }
 
   observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void {
@@ -255,7 +255,8 @@ export class CallWatch implements CallFiles {
     this.#before = undefined;
     if (before === undefined) return;
     const { revision, replaces } = this.#rules;
-    const { changed, ...others } = before.size === 0 ? {} : this.#compare(before, this.#look());
+    const { changed, ...others } =
+      before.size === 0 ? {} : this.#compare(before, this.#takeSnapshot());
     const all = [...new Set([...(changed ?? []), ...(this.#reported.changed ?? [])])];
     const files = { ...this.#reported, ...others, ...nonEmpty({ changed: all }) };
     this.#recordFiles(hasSucceeded ? "succeeded" : "failed", files);
@@ -264,7 +265,7 @@ export class CallWatch implements CallFiles {
     }
   }
 
-  #compare(before: Look, after: Look): Partial<FilesLine> {
+  #compare(before: Snapshot, after: Snapshot): Partial<FilesLine> {
     const sinceMs = this.#rules.lookedMs - rerunLimits.clockSkewMs;
     const named: FileRead[] = [];
     const changed: string[] = [];

@@ -49,13 +49,13 @@ test("the key of a task gives its number and the seed of its map", () => {
 });
 
 test("concurrent calls each see their own context, even after an await", async () => {
-  const told = async () => {
+  const readContext = async () => {
     const before = getTaskContext().taskId;
     await new Promise((done) => setTimeout(done, 20 - before));
     const { taskId, seed, outputDir, attempt } = getTaskContext();
     return [before, taskId, seed, outputDir, attempt];
   };
-  const all = await Promise.all([3, 4, 5].map((index) => callOf(index).run(told)));
+  const all = await Promise.all([3, 4, 5].map((index) => callOf(index).run(readContext)));
   expect(all).toEqual([3, 4, 5].map((i) => [i, i, seedOf(7, i), "/out", 1]));
 });
 

@@ -26,7 +26,7 @@ export interface ContextRules extends LogRules {
   readonly gracePeriodMs?: number | undefined;
 }
 
-interface CallFacts {
+interface CallInfo {
   readonly index: number;
   readonly attempt: number;
   readonly timeLimitMs: number | undefined;
@@ -59,7 +59,7 @@ export class CurrentCall implements ProgramContext {
   #shown = "";
   #isOver = false;
 
-  constructor(rules: ContextRules, { index, attempt, timeLimitMs, mayHoldArrays }: CallFacts) {
+  constructor(rules: ContextRules, { index, attempt, timeLimitMs, mayHoldArrays }: CallInfo) {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;

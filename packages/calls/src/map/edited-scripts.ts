@@ -95,13 +95,13 @@ export class ScriptWatch {
   async begin(signal: AbortSignal | undefined, beforeWaiting: () => Promise<void>): Promise<void> {
     const untilMs = performance.now() + this.#submitted.waitMs;
     this.#hasOverlapped = false;
-    for (let looks = 0; ; looks++) {
+    for (let checks = 0; ; checks++) {
       signal?.throwIfAborted();
       this.#atStart = this.#stamps();
       const path = this.edited(this.#atStart);
       if (path === undefined) return;
       if (performance.now() >= untilMs) throw new ScriptEditedError(path);
-      if (looks === 0) await beforeWaiting();
+      if (checks === 0) await beforeWaiting();
       await sleep(scriptLimits.lookMs, undefined, { signal });
     }
   }

@@ -1,4 +1,4 @@
-// For which calls of one Python process a file counts that one of them has opened.
+// Which later calls depend on a file that an earlier call opened.
 // No file exists.
 import { type FileRead, rerunLimits } from "@acme/runs/write";
 import { expect, test } from "vitest";

@@ -3,7 +3,7 @@
 
 import { hash } from "node:crypto";
 import {
-  type CallFacts,
+  type BuiltinValues,
   CommandInputError,
   type CommandSpec,
   fillText,
@@ -56,7 +56,7 @@ function refuseUnfilled(
     const inputs = argumentsOf(index);
     if (!inputs.every(isKnown)) return undefined;
     try {
-      for (const template of templatesOf(spec)) fillWords(template, inputs, factsOf(index));
+      for (const template of templatesOf(spec)) fillWords(template, inputs, builtinValuesOf(index));
       return undefined;
     } catch (error) {
       if (error instanceof CommandInputError) return error;
@@ -77,7 +77,7 @@ function isKnown(value: unknown): boolean {
 }
 
 /** Returns stand-in values for the built-in placeholders, for checks before the call runs. */
-const factsOf = (taskId: number): CallFacts => ({
+const builtinValuesOf = (taskId: number): BuiltinValues => ({
   taskId,
   seed: taskId,
   seed31: taskId,
@@ -115,7 +115,9 @@ const isSame = ({ text }: { text: string }) =>
 /** Returns a call's log location, or undefined if its inputs are invalid or not yet available. */
 function pathOf(templates: readonly Template[], inputs: readonly unknown[], index: number) {
   try {
-    return templates.map((template) => fillText(template, inputs, factsOf(index))).join("\0");
+    return templates
+      .map((template) => fillText(template, inputs, builtinValuesOf(index)))
+      .join("\0");
   } catch (error) {
     if (error instanceof CommandInputError) return undefined;
     throw error;

@@ -70,8 +70,8 @@ it("fills environment, folder, standard input and log", async () => {
 
 it("keeps in a log what earlier calls wrote", async () => {
   const cwd = temporaryFolder();
-  const say = command("printf", ["%s", "{0}"], { cwd, log: "all.log" });
-  for (const word of ["one", "two", "three"]) await say(word);
+  const printf = command("printf", ["%s", "{0}"], { cwd, log: "all.log" });
+  for (const word of ["one", "two", "three"]) await printf(word);
   const log = readFileSync(join(cwd, "all.log"), "utf8");
   const heading = (word: string) => `\\n--- [\\dT:.Z-]+ printf %s ${word} \\(on .*\\) ---\\n`;
   expect(log).toMatch(new RegExp(`^one${heading("two")}two${heading("three")}three$`));
@@ -99,12 +99,12 @@ it("rejects a log shared by several calls, and unfilled placeholders", () => {
 });
 
 it("warns about a file that all calls seem to write", () => {
-  const told = (program: string, args: string[], cwd?: string) =>
+  const notesOf = (program: string, args: string[], cwd?: string) =>
     commandNotes(command(program, args, { cwd }), 3)[0];
-  const shell = (line: string) => told("sh", ["-c", line]);
+  const shell = (line: string) => notesOf("sh", ["-c", line]);
   expect(shell("fit {0} > out.txt; date")).toMatch(/writes out.txt, .* use out_\{taskId\}.txt$/);
-  expect(told("fit", ["{0}", "-o", "fit.nii"])).toContain("every call writes fit.nii");
-  expect(told("fit", ["{0}", "--out=fit.nii"])).toContain("every call writes fit.nii");
+  expect(notesOf("fit", ["{0}", "-o", "fit.nii"])).toContain("every call writes fit.nii");
+  expect(notesOf("fit", ["{0}", "--out=fit.nii"])).toContain("every call writes fit.nii");
   const fine = [
     "fit {0} > {0}.txt",
     'fit {0} > "$1.txt"',
@@ -112,9 +112,9 @@ it("warns about a file that all calls seem to write", () => {
     "fit 2>&1 >/dev/null",
   ];
   for (const line of [...fine, "awk '$1 >= 2' {0}"]) expect(shell(line), line).toBeUndefined();
-  expect(told("fit", ["{0}", "-o", "folder"])).toBeUndefined();
-  expect(told("fit", ["{0}", "-o", "fit.nii"], "{0}")).toBeUndefined();
-  expect(told("grep", ["a > b", "{0}"])).toBeUndefined();
+  expect(notesOf("fit", ["{0}", "-o", "folder"])).toBeUndefined();
+  expect(notesOf("fit", ["{0}", "-o", "fit.nii"], "{0}")).toBeUndefined();
+  expect(notesOf("grep", ["a > b", "{0}"])).toBeUndefined();
 });
 
 it("says so if there is no room for a log", async () => {

@@ -33,12 +33,12 @@ class RightScheduler {
   readonly applied = new Set<number>();
   replaceDesires = false;
 
-  receive(message: ClientToScheduler, say: (m: SchedulerToClient) => void): void {
+  receive(message: ClientToScheduler, send: (m: SchedulerToClient) => void): void {
     switch (message.op) {
       case "update-graph": {
         const fresh = !this.applied.has(message.sequence!);
         this.applied.add(message.sequence!);
-        say({ op: "graph-received", sequence: message.sequence! });
+        send({ op: "graph-received", sequence: message.sequence! });
         const graph = message.graph!;
         const wanted = graph.desired === "all" ? graph.keys.map((_, i) => i) : graph.desired;
         for (const i of wanted) {
@@ -46,7 +46,7 @@ class RightScheduler {
           if (!fresh && !this.tasks.has(key)) continue;
           if (!this.tasks.has(key)) this.tasks.set(key, "pending");
           this.desires.add(key);
-          this.report(key, say);
+          this.report(key, send);
         }
         return;
       }
@@ -54,10 +54,10 @@ class RightScheduler {
         if (this.replaceDesires) this.desires.clear();
         this.replaceDesires = false;
         for (const key of message.keys as string[]) {
-          if (!this.tasks.has(key)) say({ op: "cancelled-keys", keys: [key], reason: "unknown" });
+          if (!this.tasks.has(key)) send({ op: "cancelled-keys", keys: [key], reason: "unknown" });
           else {
             this.desires.add(key);
-            this.report(key, say);
+            this.report(key, send);
           }
         }
         this.forgetUnwanted();
@@ -66,12 +66,12 @@ class RightScheduler {
       case "cancel-keys":
         for (const key of message.keys as string[]) {
           if (!this.desires.delete(key)) continue;
-          if (message.op === "cancel-keys") say({ op: "cancelled-keys", keys: [key] });
+          if (message.op === "cancel-keys") send({ op: "cancelled-keys", keys: [key] });
         }
         this.forgetUnwanted();
         return;
       case "report-key":
-        this.report(message.key as string, say);
+        this.report(message.key as string, send);
         return;
       default:
     }
@@ -81,29 +81,29 @@ class RightScheduler {
     for (const key of this.tasks.keys()) if (!this.desires.has(key)) this.tasks.delete(key);
   }
 
-  report(key: string, say: (m: SchedulerToClient) => void): void {
+  report(key: string, send: (m: SchedulerToClient) => void): void {
     const state = this.tasks.get(key);
-    if (state === undefined) say({ op: "cancelled-keys", keys: [key] });
+    if (state === undefined) send({ op: "cancelled-keys", keys: [key] });
     if (state === "erred")
-      say({ op: "task-erred", key, exception: payloadOf(key), traceback: null });
-    if (state === "memory") say({ op: "key-in-memory", key });
-    if (state === "inline") say({ op: "key-in-memory", key, result: payloadOf(key) });
+      send({ op: "task-erred", key, exception: payloadOf(key), traceback: null });
+    if (state === "memory") send({ op: "key-in-memory", key });
+    if (state === "inline") send({ op: "key-in-memory", key, result: payloadOf(key) });
   }
 
   /** Something happens in the cluster. */
-  advance(random: (below: number) => number, say: (m: SchedulerToClient) => void): void {
+  advance(random: (below: number) => number, send: (m: SchedulerToClient) => void): void {
     const keys = [...this.tasks.keys()];
     const key = keys[random(keys.length)];
     if (key === undefined) return;
     if (this.tasks.get(key) === "pending") {
       this.tasks.set(key, (["memory", "inline", "erred", "memory"] as const)[random(4)]!);
-      this.report(key, say);
+      this.report(key, send);
     } else if (this.tasks.get(key) === "erred") {
       this.tasks.set(key, "pending");
-      say({ op: "task-retried", key });
+      send({ op: "task-retried", key });
     } else if (random(4) === 0) {
       this.tasks.set(key, "pending");
-      say({ op: "lost-data", key });
+      send({ op: "lost-data", key });
     }
   }
 }
@@ -113,7 +113,7 @@ class Run {
   readonly scheduler = new RightScheduler();
   readonly state = newState({ client: clientId("Client-fuzz") });
   readonly desires = new Map<string, number>();
-  readonly told = new Map<TaskKey, string>();
+  readonly reported = new Map<TaskKey, string>();
   readonly trace: unknown[] = [];
   toScheduler: ClientToScheduler[] = [];
   toClient: SchedulerToClient[] = [];
@@ -138,7 +138,7 @@ class Run {
     this.toScheduler.push(...out.toScheduler);
     this.gathers.push(...out.gather);
     for (const { key, status } of out.settled) {
-      this.told.set(key, status);
+      this.reported.set(key, status);
       if (status === "error" || status === "cancelled") this.awaited.delete(key);
     }
     for (const delivered of out.values) {
@@ -155,7 +155,7 @@ class Run {
     const act = this.random(6);
     if (act <= 1 && this.state.futures.get(key)?.status !== "error") {
       this.desires.set(name, count + 1);
-      if (count === 0) this.told.delete(key);
+      if (count === 0) this.reported.delete(key);
       this.do(submit(name));
     } else if (act === 2 && count > 0) {
       this.desires.set(name, count - 1);
@@ -171,9 +171,9 @@ class Run {
   }
 
   deliver(): void {
-    const say = (m: SchedulerToClient) => void this.toClient.push(m);
+    const send = (m: SchedulerToClient) => void this.toClient.push(m);
     const some = this.toScheduler.splice(0, 1 + this.random(3));
-    for (const message of some) this.scheduler.receive(message, say);
+    for (const message of some) this.scheduler.receive(message, send);
     const batch = this.toClient.splice(0, 1 + this.random(4));
     if (batch.length > 0) this.do({ type: "scheduler-messages", link: this.link, messages: batch });
   }
@@ -241,7 +241,7 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed))("seed %i", (seed) => {
     const entry = run.state.futures.get(taskKey(name));
     expect(entry?.desires ?? 0, name).toBe(count);
     if (count > 0) expect(entry?.status, name).toMatch(/finished|error|cancelled/);
-    if (count > 0) expect(run.told.get(taskKey(name)), name).toBe(entry?.status);
+    if (count > 0) expect(run.reported.get(taskKey(name)), name).toBe(entry?.status);
     if (entry?.status === "finished" && entry.value === null) {
       expect(run.scheduler.tasks.get(name), name).toMatch(/memory|inline/);
     }

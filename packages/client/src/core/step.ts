@@ -75,7 +75,7 @@ function apply(turn: Turn, event: ClientEvent): void {
     case "wanted":
       return void wanted(turn, event.keys);
     case "said":
-      return void said(turn, event.message);
+      return void sendOrQueue(turn, event.message);
     case "connected":
       return void connected(turn, event.link, event.isNew === true);
     case "disconnected":
@@ -158,7 +158,7 @@ function desired(turn: Turn, keys: readonly TaskKey[]): void {
     cancelEach(turn, fresh, "closed", "the client is closed");
     return;
   }
-  tell(turn, "client-desires-keys", fresh);
+  sendKeys(turn, "client-desires-keys", fresh);
 }
 
 function released(turn: Turn, keys: readonly TaskKey[]): void {
@@ -176,7 +176,7 @@ function released(turn: Turn, keys: readonly TaskKey[]): void {
   }
   const { link, closed, owedReleases } = turn.state;
   if (link === null && !closed) for (const key of gone) owedReleases.push(key);
-  tell(turn, "client-releases-keys", gone);
+  sendKeys(turn, "client-releases-keys", gone);
 }
 
 function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
@@ -188,7 +188,7 @@ function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   if (known.length === 0) return;
   cancelEach(turn, known, "cancelled", "this client called cancel()");
   if (state.link !== null) {
-    tellCancelled(turn, known, force);
+    sendCancelled(turn, known, force);
   } else if (force && !state.closed) {
     // Queue only forced cancels. An ordinary cancel takes effect on reconnect, because the key is missing
     // from the list of wanted keys that is sent then.
@@ -211,7 +211,7 @@ function cancelEach(turn: Turn, keys: Iterable<TaskKey>, reason: string, message
 }
 
 /** Sends cancellations, last keys first. Otherwise the freed threads would start the later tasks. */
-function tellCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
+function sendCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const most = clientLimits.keysPerMessage;
   for (let end = keys.length; end > 0; end -= most) {
     const some = keys.slice(Math.max(0, end - most), end).map(wireKey);
@@ -220,7 +220,7 @@ function tellCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): vo
 }
 
 /** Sends keys, appending them to the previous message if it has the same `op` and is not full. */
-function tell(
+function sendKeys(
   turn: Turn,
   op: "client-desires-keys" | "client-releases-keys",
   keys: readonly TaskKey[],
@@ -245,11 +245,11 @@ function connected(turn: Turn, link: Link, isNew: boolean): void {
   state.link = link;
   state.nextHeartbeatMs = nowMs + state.heartbeatIntervalMs;
   sendAgain(turn, isNew);
-  tellCancelled(turn, state.owedCancels, true);
+  sendCancelled(turn, state.owedCancels, true);
   state.owedCancels = [];
   const released = state.owedReleases.filter((key) => !state.futures.has(key));
   state.owedReleases = [];
-  tell(turn, "client-releases-keys", released);
+  sendKeys(turn, "client-releases-keys", released);
   // Sent even when empty: it replaces whatever the scheduler still holds for this client.
   out.toScheduler.push({ op: "client-desires-keys", keys: allDesires(turn), all: true });
   for (const message of state.owedMessages.splice(0)) out.toScheduler.push(message);
@@ -260,7 +260,7 @@ function connected(turn: Turn, link: Link, isNew: boolean): void {
 }
 
 /** Sends a general message, or queues it, up to a limit, while disconnected. */
-function said({ state, out }: Turn, message: ClientToScheduler): void {
+function sendOrQueue({ state, out }: Turn, message: ClientToScheduler): void {
   if (state.link !== null) out.toScheduler.push(message);
   else if (!state.closed && state.owedMessages.length < clientLimits.owedMessages) {
     state.owedMessages.push(message);
@@ -434,7 +434,7 @@ function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
   cancelEach(turn, keys, message.reason ?? "", message.msg ?? (isUnknown ? unknownKeyText : ""));
   // Release the keys, since a request for them may still be in flight and would make the scheduler keep
   // them.
-  tell(turn, "client-releases-keys", keys);
+  sendKeys(turn, "client-releases-keys", keys);
 }
 
 /** Cancels futures after a restart, except those whose graphs reach the scheduler after it. */

@@ -414,7 +414,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       inputs,
       cwd: this.#earlier?.cwd,
       note: resumed?.note,
-      delayedStart: { hasCome: false },
+      startCondition: { isMet: false },
       keepsJobOptions: resumed !== undefined && given.jobOptions === undefined,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => {

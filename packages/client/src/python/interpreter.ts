@@ -8,12 +8,12 @@ import type { PickledFunction, PickledMap } from "@acme/protocol";
 import { PythonError, pythonArguments } from "@acme/python";
 import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
+import type { PythonFunctionInfo } from "./function-info.js";
 import { placedFunction } from "./package-place.js";
-import type { PythonFacts } from "./python-facts.js";
 import { modulesOf, placeOf } from "./python-function.js";
 
 /** Asks whether a function accepts arguments of these shapes. Without `shapes`, asks for its parameter names. */
-export interface CallsQuestion {
+export interface SignatureQuery {
   readonly shapes?: readonly (readonly unknown[])[];
 }
 
@@ -51,7 +51,7 @@ interface Search {
   readonly isStored: boolean;
   /** The working directory of the calls. */
   readonly cwd: string;
-  readonly question?: CallsQuestion | undefined;
+  readonly query?: SignatureQuery | undefined;
 }
 
 /**
@@ -63,14 +63,14 @@ interface Search {
  */
 export async function findInterpreter(
   given: string | true,
-  facts: PythonFacts,
-  { mayBeElsewhere, needsModule, isStored, cwd, question }: Search,
+  info: PythonFunctionInfo,
+  { mayBeElsewhere, needsModule, isStored, cwd, query }: Search,
 ): Promise<Interpreter> {
-  const { target } = facts;
+  const { target } = info;
   const pickled = target.type === "source" ? target.source.pickled : undefined;
   const searched = pickled && searchedByKernel.get(pickled);
   if (searched?.python === given && searched.cwd === cwd) {
-    enterModules(facts, searched);
+    enterModules(info, searched);
     return { executable: searched.python };
   }
   const path = pathOf(given);
@@ -84,7 +84,7 @@ export async function findInterpreter(
       { cause },
     );
   if (path === undefined) throw refuse(`there is no ${given === true ? "python3" : given}`);
-  const checked = await check(path, facts, cwd, question).catch((error: Error) => {
+  const checked = await check(path, info, cwd, query).catch((error: Error) => {
     throw refuse(`${path} does not run as Python 3 (${error.message})`, error);
   });
   const { executable, version, problem, exists } = checked;
@@ -102,9 +102,9 @@ export async function findInterpreter(
 }
 
 /** Records a function's imports in `modulesOf` using the default interpreter, when its own is unavailable. */
-export async function findModules(facts: PythonFacts, cwd: string): Promise<void> {
+export async function findModules(info: PythonFunctionInfo, cwd: string): Promise<void> {
   const path = pathOf(true);
-  if (path !== undefined) await check(path, facts, cwd).catch(() => undefined);
+  if (path !== undefined) await check(path, info, cwd).catch(() => undefined);
 }
 
 const oldestMinor = 9;
@@ -133,23 +133,23 @@ function placesOf(command: string): string[] {
 
 async function check(
   executable: string,
-  facts: PythonFacts,
+  info: PythonFunctionInfo,
   cwd: string,
-  question?: CallsQuestion,
+  query?: SignatureQuery,
 ): Promise<Checked> {
-  const { target } = facts;
+  const { target } = info;
   const request = {
     oldest: [3, oldestMinor],
-    calls: question && { ...question, keywords: facts.keywords },
-    function: placedFunction(facts, cwd),
+    calls: query && { ...query, keywords: info.keywords },
+    function: placedFunction(info, cwd),
     place: target.type === "source" ? (placeOf(target) ?? target.source.filename) : undefined,
   };
   const checked = await ask(executable, JSON.stringify(request), cwd);
-  enterModules(facts, checked);
+  enterModules(info, checked);
   return checked;
 }
 
-function enterModules({ target }: PythonFacts, found: Pick<Checked, "modules">): void {
+function enterModules({ target }: PythonFunctionInfo, found: Pick<Checked, "modules">): void {
   const modules = found.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
   if (modules !== undefined) modulesOf.set(target, modules);
 }
@@ -165,8 +165,9 @@ function ask(executable: string, request: string, cwd: string): Promise<Checked>
     const child = execFile(executable, args, options, (error, stdout, stderr) => {
       const line = /^\{"executable".*/m.exec(stdout)?.[0];
       const calls = /^\{"calls".*\}$/m.exec(stdout)?.[0] ?? "{}";
-      const said = stderr.trim().split("\n").at(-1) || `${error?.code ?? "it did not answer"}`;
-      if (line === undefined) fail(new PythonError("PYTHON_UNAVAILABLE", said, { cause: error }));
+      const lastLine = stderr.trim().split("\n").at(-1) || `${error?.code ?? "it did not answer"}`;
+      if (line === undefined)
+        fail(new PythonError("PYTHON_UNAVAILABLE", lastLine, { cause: error }));
       else done({ ...JSON.parse(line), ...JSON.parse(calls) });
     });
     child.stdin?.on("error", () => {}).end(request);

@@ -12,31 +12,31 @@ import type {
   PackedValue,
   PackingAttempt,
 } from "../graph/task-batch.js";
-import { namedIn, type PythonFacts } from "./python-facts.js";
+import { namedIn, type PythonFunctionInfo } from "./function-info.js";
 
 /** A Python function, which is a task of its own so that its text is sent once. */
 class SourceReference extends RemoteValue {
-  readonly facts: PythonFacts;
+  readonly info: PythonFunctionInfo;
 
-  constructor(facts: PythonFacts) {
+  constructor(info: PythonFunctionInfo) {
     super();
-    this.facts = facts;
+    this.info = info;
   }
 
   describe(): string {
-    return `the Python function ${namedIn(this.facts).name}`;
+    return `the Python function ${namedIn(this.info).name}`;
   }
 
-  override keyFor(session: { sources: { keyOf(facts: PythonFacts): string } }): string {
-    return session.sources.keyOf(this.facts);
+  override keyFor(session: { sources: { keyOf(info: PythonFunctionInfo): string } }): string {
+    return session.sources.keyOf(this.info);
   }
 }
 
 /** Returns the packer of a Python function. It throws PythonValueError for unconvertible arguments. */
-export const pythonPacker = (facts: PythonFacts): Packer => ({
+export const pythonPacker = (info: PythonFunctionInfo): Packer => ({
   pack(calls, context) {
-    const target = (names: ReferenceNames) => names.refOf(new SourceReference(facts)) as string;
-    return packWhenNamed({ ...calls, keywords: facts.keywords }, context, (taken, attempt) =>
+    const target = (names: ReferenceNames) => names.refOf(new SourceReference(info)) as string;
+    return packWhenNamed({ ...calls, keywords: info.keywords }, context, (taken, attempt) =>
       pickle({ ...taken, target, lang: "py" }, attempt),
     );
   },
@@ -45,7 +45,7 @@ export const pythonPacker = (facts: PythonFacts): Packer => ({
 
 interface CallsToPickle extends CallsToPack {
   readonly target: (names: ReferenceNames) => PickleNode;
-  readonly keywords: PythonFacts["keywords"];
+  readonly keywords: PythonFunctionInfo["keywords"];
   readonly lang: "py" | "js";
 }
 

@@ -3,19 +3,19 @@
 import { existsSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import type { PackagePlace } from "@acme/python";
-import { namedIn, type PythonFacts } from "./python-facts.js";
+import { namedIn, type PythonFunctionInfo } from "./function-info.js";
 import { sourceFile } from "./python-function.js";
 
 /** Describes a function and its file's package, in the format that `prepare` in `modules.py` expects. */
-export function placedFunction(facts: PythonFacts, cwd: string) {
-  const { target } = facts;
+export function placedFunction(info: PythonFunctionInfo, cwd: string) {
+  const { target } = info;
   const path = sourceFile(target);
   if (target.type === "source" && target.source.pickled !== undefined) {
     // Omit the details, which are only used in error messages and may be large.
     const { details: _, extended: __, ...pickled } = target.source.pickled;
     return { ...target.source, pickled };
   }
-  if (target.type === "module" || path === undefined) return namedIn(facts);
+  if (target.type === "module" || path === undefined) return namedIn(info);
   return { ...target.source, path, package: packagePlace(path, target.source.text, cwd) };
 }
 

@@ -8,8 +8,8 @@ import { KeywordArguments, type PythonCallRules, type PythonSource } from "@acme
 import { ArgumentError } from "../errors.js";
 import { registerPacker } from "../graph/packers.js";
 import type { AnyFunction } from "../graph/task-batch.js";
+import type { PythonFunctionInfo, PythonTarget } from "./function-info.js";
 import { pythonPacker } from "./pack-python.js";
-import type { PythonFacts, PythonTarget } from "./python-facts.js";
 
 type Untyped = (...args: unknown[]) => unknown;
 
@@ -23,14 +23,14 @@ export type PythonFunction<F extends AnyFunction = Untyped> = F & {
   with(keywords: Readonly<Record<string, unknown>>): PythonFunction<F>;
 };
 
-const facts = new WeakMap<object, PythonFacts>();
+const infoByFunction = new WeakMap<object, PythonFunctionInfo>();
 
 /** Returns the description of a Python function, or undefined for any other function. */
-export const pythonFacts = (fn: object): PythonFacts | undefined => facts.get(fn);
+export const pythonInfoOf = (fn: object): PythonFunctionInfo | undefined => infoByFunction.get(fn);
 
 /** Returns the pickled form of a function that Python has pickled, or undefined for any other function. */
 export function pickledOf(fn: object): PickledFunction | undefined {
-  const target = facts.get(fn)?.target;
+  const target = infoByFunction.get(fn)?.target;
   return target?.type === "source" ? target.source.pickled : undefined;
 }
 
@@ -160,9 +160,9 @@ export function kwargs(entries: Readonly<Record<string, unknown>>): KeywordArgum
 
 /** Returns a variant of the function for maps, which pass the call and attempt numbers as first arguments. */
 export const calledByMap = (fn: object, rules: PythonCallRules): PythonFunction =>
-  functionOf({ ...(facts.get(fn) as PythonFacts), rules });
+  functionOf({ ...(infoByFunction.get(fn) as PythonFunctionInfo), rules });
 
-function functionOf<F extends AnyFunction>(what: PythonFacts): PythonFunction<F> {
+function functionOf<F extends AnyFunction>(what: PythonFunctionInfo): PythonFunction<F> {
   const { target } = what;
   const name = target.type === "module" ? target.name : target.source.name;
   const fn = (..._given: unknown[]): never => {
@@ -171,7 +171,7 @@ function functionOf<F extends AnyFunction>(what: PythonFacts): PythonFunction<F>
     );
   };
   Object.defineProperty(fn, "name", { value: name.slice(name.lastIndexOf(".") + 1) });
-  facts.set(fn, what);
+  infoByFunction.set(fn, what);
   registerPacker(fn, pythonPacker(what));
   return Object.assign(fn as unknown as F, {
     with: (keywords: Readonly<Record<string, unknown>>) =>

@@ -7,7 +7,7 @@ import type { PackedTemplate, PackedValue } from "../graph/task-batch.js";
 import { clientLimits } from "../limits.js";
 import type { FutureRecord } from "../shell/future-record.js";
 import type { GraphQueue } from "../shell/graph-queue.js";
-import { namedIn, type PythonFacts } from "./python-facts.js";
+import { namedIn, type PythonFunctionInfo } from "./function-info.js";
 import { placeOf } from "./python-function.js";
 
 interface Owner {
@@ -39,14 +39,14 @@ export class SessionSources {
   }
 
   /** Returns the key of the task that loads the function, and sends it if the scheduler may not have it. */
-  keyOf(facts: PythonFacts): TaskKey {
+  keyOf(info: PythonFunctionInfo): TaskKey {
     this.#wasUsed = true;
     this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
     // Keyword arguments are sent with the calls, so they are not part of the cache key.
-    const known = this.#keys.get(facts.rules ?? facts.target);
+    const known = this.#keys.get(info.rules ?? info.target);
     const held = known === undefined ? undefined : this.#held.get(known);
     if (known === undefined || held === undefined || !this.#isThere(held)) {
-      return this.#send(facts);
+      return this.#send(info);
     }
     this.#held.delete(known);
     this.#held.set(known, held);
@@ -74,10 +74,10 @@ export class SessionSources {
     return connection === this.#owner.connectionChanges && record?.status !== "cancelled";
   }
 
-  #send(facts: PythonFacts): TaskKey {
-    const { template, packedArgs } = packSource(facts);
+  #send(info: PythonFunctionInfo): TaskKey {
+    const { template, packedArgs } = packSource(info);
     const key = contentKeys(template, packedArgs)[0] ?? taskKey(template.id);
-    this.#keys.set(facts.rules ?? facts.target, key);
+    this.#keys.set(info.rules ?? info.target, key);
     const before = this.#held.get(key);
     if (before !== undefined && this.#isThere(before)) return key;
     const connection = this.#owner.connectionChanges;
@@ -104,12 +104,12 @@ export class SessionSources {
 }
 
 /** Packs the task that loads a function. */
-function packSource(facts: PythonFacts): {
+function packSource(info: PythonFunctionInfo): {
   readonly template: PackedTemplate;
   readonly packedArgs: readonly PackedValue[];
 } {
-  const source = namedIn(facts);
-  const called = { place: placeOf(facts.target), rules: facts.rules };
+  const source = namedIn(info);
+  const called = { place: placeOf(info.target), rules: info.rules };
   const { target, args } = sourceCall(source, called);
   const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
   const name = internalKey(`source-${source.name}`);

@@ -6,8 +6,8 @@ import { standardError } from "@acme/runtime";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
-import { type CallsAnswer, type CallsQuestion, findInterpreter } from "./interpreter.js";
-import type { PythonFacts } from "./python-facts.js";
+import type { PythonFunctionInfo } from "./function-info.js";
+import { type CallsAnswer, findInterpreter, type SignatureQuery } from "./interpreter.js";
 import type { PythonFunction } from "./python-function.js";
 
 /** This marker is left out of a run's code hash, so that runs which predate it still match their results. */
@@ -44,39 +44,42 @@ interface MapCalls {
 }
 
 /** What to ask Python about the inputs of `acme map`; undefined if none of them is named. */
-export function shellInputsQuestion(
-  facts: PythonFacts,
+export function shellInputsQuery(
+  info: PythonFunctionInfo,
   calls: MapCalls,
-): CallsQuestion | undefined {
-  if (!(namedArgumentsMarker in facts.keywords)) return undefined;
+): SignatureQuery | undefined {
+  if (!(namedArgumentsMarker in info.keywords)) return undefined;
   const shapes = shapesOf(calls);
   return shapes.some((shape) => shape.some(isPlainObject)) ? { shapes } : undefined;
 }
 
 /** Prevents a second warning when a map is checked again after its trial calls. */
-const warned = new WeakSet<PythonFacts>();
+const warned = new WeakSet<PythonFunctionInfo>();
 
 /**
- * Reports Python's answer to {@link shellInputsQuestion}, and warns about names that look misspelt. Does
+ * Reports Python's answer to {@link shellInputsQuery}, and warns about names that look misspelt. Does
  * nothing without an answer, as when the module can be imported only on compute nodes.
  *
  * @throws ArgumentError if the calls are certain to fail
  */
-export function checkShellInputs(facts: PythonFacts, { problem, warning }: CallsAnswer = {}): void {
+export function checkShellInputs(
+  info: PythonFunctionInfo,
+  { problem, warning }: CallsAnswer = {},
+): void {
   if (problem) throw new ArgumentError(problem);
-  if (!warning || warned.has(facts)) return;
-  warned.add(facts);
+  if (!warning || warned.has(info)) return;
+  warned.add(info);
   standardError.write(`acme: WARNING: ${warning}\n`);
 }
 
 /** Returns a function's parameter names, or undefined if they cannot be determined on this machine. */
 export async function pythonParameters(
-  facts: PythonFacts,
+  info: PythonFunctionInfo,
   python: string | true,
 ): Promise<readonly string[] | undefined> {
   const cwd = process.cwd();
   const search = { mayBeElsewhere: true, needsModule: false, isStored: false, cwd };
-  return (await findInterpreter(python, facts, { ...search, question: {} })).calls?.names;
+  return (await findInterpreter(python, info, { ...search, query: {} })).calls?.names;
 }
 
 /** Returns the distinct argument shapes of the first calls, with all values replaced by 0. */

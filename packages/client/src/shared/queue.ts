@@ -79,7 +79,7 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
 
   /** Closes the queue for this client. It is deleted with its items once all clients have closed it. */
   close(): void {
-    if (this.forget()) this.say({ op: "queue_release", name: this.name });
+    if (this.forget()) this.send({ op: "queue_release", name: this.name });
   }
 
   #taker(session: Session): (record: unknown) => T {

@@ -72,7 +72,7 @@ export abstract class Shared {
   }
 
   /** @internal Sends a message that has no reply. */
-  protected say(message: ClientToScheduler): void {
+  protected send(message: ClientToScheduler): void {
     if (this.#session !== undefined) this.#session.say(message);
     else void this.connected().then((session) => session.say(message));
   }
@@ -252,7 +252,7 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
 
   /** Deletes the value for all clients, and releases a future stored in it. */
   delete(): void {
-    this.say({ op: "variable_delete", name: this.name });
+    this.send({ op: "variable_delete", name: this.name });
   }
 }
 

@@ -5,21 +5,21 @@ import { withOwnBuffers } from "../graph/references.js";
 import { collectSoon, droppedFutures } from "./dropped-futures.js";
 
 it("distinguishes forced collections from V8's own, even if reported late", async () => {
-  const told: boolean[] = [];
+  const reported: boolean[] = [];
   const drop = () => {
     for (let i = 0; i < 1_000; i++)
-      droppedFutures.register({}, { held: { onDropped: (was) => told.push(was) } });
+      droppedFutures.register({}, { held: { onDropped: (was) => reported.push(was) } });
   };
   collectSoon(true);
   // The program computes between the collection and its report.
   setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100), 0);
   drop();
-  await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(true)), 10_000);
+  await vi.waitFor(() => expect(reported).toEqual(Array(1_000).fill(true)), 10_000);
   await new Promise(setImmediate);
-  told.length = 0;
+  reported.length = 0;
   drop();
   garbageCollector()();
-  await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(false)), 10_000);
+  await vi.waitFor(() => expect(reported).toEqual(Array(1_000).fill(false)), 10_000);
 });
 
 it("does not keep the user's array alive after copying it", () => {

@@ -6,7 +6,7 @@ import type { FutureRecord } from "./future-record.js";
 import type { Submission } from "./submission.js";
 
 /** The session methods that `FiredTasks` uses. */
-interface Teller {
+interface SessionPort {
   say(message: ClientToScheduler): void;
   desire(keys: readonly TaskKey[]): FutureRecord[];
   release(record: FutureRecord): void;
@@ -17,10 +17,10 @@ interface Teller {
 const wantedEnds = new Set(["cancelled", "closed", "released"]);
 
 export class FiredTasks {
-  readonly #session: Teller;
+  readonly #session: SessionPort;
   readonly #packing = new Set<Promise<void>>();
 
-  constructor(session: Teller) {
+  constructor(session: SessionPort) {
     this.#session = session;
   }
 

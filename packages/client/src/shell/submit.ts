@@ -9,7 +9,7 @@ import { Loans } from "../future.js";
 import { contentKeys } from "../graph/call-keys.js";
 import type { PackContext } from "../graph/pack.js";
 import type { CallsToPack, TaskBatch } from "../graph/task-batch.js";
-import { lookForTeams } from "../mpi/look-for-teams.js";
+import { checkTeams } from "../mpi/check-teams.js";
 import { packByName } from "../python/pack-python.js";
 import { batchOptions, type CallLimits, packerFor, type TaskOptions } from "../task-options.js";
 import type { FutureRecord } from "./future-record.js";
@@ -20,7 +20,7 @@ import { Submission } from "./submission.js";
 export const packContext = (session: Session, loans?: Loans): PackContext => ({
   name: (value) => value.keyFor(session, loans),
   packFunction: session.isDask ? packByName : undefined,
-  onRanks: (ranks) => void lookForTeams(session, ranks),
+  onRanks: (ranks) => void checkTeams(session, ranks),
 });
 
 /** Submits calls of one function. If `keys` is null, the keys are content hashes. */

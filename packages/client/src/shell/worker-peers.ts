@@ -26,7 +26,7 @@ export class WorkerPeers {
   /** The number of requests in flight to each worker. */
   readonly #underWay = new Map<string, number>();
   readonly #stillThere: StillThere;
-  #lookTimer: NodeJS.Timeout | undefined;
+  #checkTimer: NodeJS.Timeout | undefined;
 
   constructor(security: Security | undefined, stillThere: StillThere) {
     this.#stillThere = stillThere;
@@ -61,13 +61,16 @@ export class WorkerPeers {
   }
 
   close(): Promise<void> {
-    clearInterval(this.#lookTimer);
+    clearInterval(this.#checkTimer);
     return this.#pool.close();
   }
 
   async #call(address: string, request: { op: string }, acknowledge: boolean): Promise<unknown> {
     this.#underWay.set(address, (this.#underWay.get(address) ?? 0) + 1);
-    this.#lookTimer ??= setInterval(() => void this.#look(), clientLimits.workerLookMs).unref();
+    this.#checkTimer ??= setInterval(
+      () => void this.#abortRemovedPeers(),
+      clientLimits.workerLookMs,
+    ).unref();
     try {
       const stallMs = clientLimits.transferMs;
       return await this.#pool.call(address, request, { stallMs, acknowledge });
@@ -84,11 +87,11 @@ export class WorkerPeers {
   }
 
   /** Aborts requests to workers that the scheduler has removed. A dead machine never closes its connections. */
-  async #look(): Promise<void> {
+  async #abortRemovedPeers(): Promise<void> {
     const asked = [...this.#underWay.keys()];
     if (asked.length === 0) {
-      clearInterval(this.#lookTimer);
-      this.#lookTimer = undefined;
+      clearInterval(this.#checkTimer);
+      this.#checkTimer = undefined;
       return;
     }
     try {

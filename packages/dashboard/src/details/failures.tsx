@@ -6,7 +6,7 @@ import { useState } from "preact/hooks";
 import { useAnswer, useFunctionColours } from "../shell/asking.js";
 import { clock, count, number } from "../shell/formats.js";
 import {
-  Facts,
+  DetailList,
   FunctionName,
   Panel,
   Printed,
@@ -211,7 +211,7 @@ export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?
       {isOwn || one.traceback.startsWith(one.error) ? null : (
         <p class="failed message">{one.error}</p>
       )}
-      <Facts of={facts} />
+      <DetailList of={facts} />
       <Part title="Arguments" text={one.arguments} />
       <Part title="Stack trace" text={one.traceback} />
       <Part title="Last output" text={one.output} />

@@ -85,8 +85,8 @@ export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus
     if (incident.key !== null) known.count += 1;
     known.some.push(incident);
   }
-  for (const { name, kinds: told } of maps) {
-    for (const { kind, count } of told) {
+  for (const { name, kinds: reported } of maps) {
+    for (const { kind, count } of reported) {
       const known = kindAt(`${name}: ${kind}`, name, kind);
       known.count += count;
       // Not every failure of this kind has its message recorded, so show the pattern that they share.

@@ -1,13 +1,13 @@
 // The labels and colours of Dask's task states. An unknown state is shown under its own name.
 import type { Tone } from "../shell/parts.js";
 
-interface Look {
+interface StateStyle {
   readonly words: string;
   readonly tone: Tone;
 }
 
 /** The label and colour of each state, in the order in which a task goes through the states. */
-export const stateLooks: Readonly<Record<string, Look>> = {
+export const stateStyles: Readonly<Record<string, StateStyle>> = {
   released: { words: "released", tone: "soft" },
   waiting: { words: "waiting for dependencies", tone: "waiting" },
   "no-worker": { words: "no suitable worker", tone: "warn" },
@@ -18,11 +18,12 @@ export const stateLooks: Readonly<Record<string, Look>> = {
   forgotten: { words: "forgotten", tone: "soft" },
 };
 
-export const lookOf = (state: string): Look => stateLooks[state] ?? { words: state, tone: "soft" };
+export const styleOf = (state: string): StateStyle =>
+  stateStyles[state] ?? { words: state, tone: "soft" };
 
 /** Shows a state's label beside its colour. */
 export function State({ of: state }: { of: string }) {
-  const { words, tone } = lookOf(state);
+  const { words, tone } = styleOf(state);
   return (
     <span class="state">
       <i class={tone} />

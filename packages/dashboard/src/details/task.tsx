@@ -6,7 +6,7 @@ import { useAnswer } from "../shell/asking.js";
 import { bytes, count } from "../shell/formats.js";
 import {
   Answer,
-  Facts,
+  DetailList,
   FunctionName,
   LeftOut,
   Notices,
@@ -44,7 +44,7 @@ function Task({ of: task }: { of: TaskDetails }) {
         {"\n"}
         {task.why}
       </p>
-      <Facts
+      <DetailList
         of={[
           ["Function", <FunctionName name={task.function} />],
           ...(task.resultBytes === null ? [] : [["Result", bytes(task.resultBytes)] as const]),

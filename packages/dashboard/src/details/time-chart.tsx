@@ -25,8 +25,8 @@ export function TimeChart({ title, history, column, format, most }: Line) {
   const values = history.columns[column] ?? [];
   useEffect(() => {
     const place = host.current as HTMLDivElement;
-    const look = { format, most, onPoint: setPointed };
-    const made = new uPlot(options(place.clientWidth, look), undefined, place);
+    const style = { format, most, onPoint: setPointed };
+    const made = new uPlot(options(place.clientWidth, style), undefined, place);
     plot.current = made;
     const sizes = new ResizeObserver(() => {
       made.setSize({ width: place.clientWidth, height: heightPx });
@@ -52,11 +52,11 @@ export function TimeChart({ title, history, column, format, most }: Line) {
   );
 }
 
-interface Look extends Pick<Line, "format" | "most"> {
+interface ChartStyle extends Pick<Line, "format" | "most"> {
   readonly onPoint: (place: number | null) => void;
 }
 
-function options(width: number, { format, most, onPoint }: Look): uPlot.Options {
+function options(width: number, { format, most, onPoint }: ChartStyle): uPlot.Options {
   const grid = { stroke: toneColour("line"), width: 1 };
   const font = "11px system-ui";
   const axis = { stroke: toneColour("soft"), grid, ticks: { show: false }, font };

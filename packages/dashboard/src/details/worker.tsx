@@ -3,7 +3,7 @@ import type { WorkerDetails } from "@acme/protocol/dashboard";
 import { LogLines } from "../events/log-lines.js";
 import { useAnswer, useInquirer } from "../shell/asking.js";
 import { bytes, count, number, rate } from "../shell/formats.js";
-import { Answer, Facts, FunctionName } from "../shell/parts.js";
+import { Answer, DetailList, FunctionName } from "../shell/parts.js";
 import { Related } from "./task.js";
 import { TimeChart } from "./time-chart.js";
 
@@ -34,7 +34,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
         <b>{worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}</b>{" "}
         {idle}
       </p>
-      <Facts
+      <DetailList
         of={[
           ["Threads", number(worker.threads)],
           ["Running", count(worker.executing, "task")],

@@ -3,7 +3,7 @@
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { lookOf, stateLooks } from "../details/states.js";
+import { stateStyles, styleOf } from "../details/states.js";
 import { useColours } from "../shell/colours.js";
 import { number } from "../shell/formats.js";
 import { Meter } from "../shell/parts.js";
@@ -202,11 +202,13 @@ interface NodeProps {
 function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
   const { ofFunction } = useColours();
   const { name, states } = node;
-  const known = Object.keys(stateLooks).filter((state) => (states[state] ?? 0) > 0);
+  const known = Object.keys(stateStyles).filter((state) => (states[state] ?? 0) > 0);
   const total = known.reduce((sum, state) => sum + (states[state] ?? 0), 0);
-  const told = known.map((state) => `${number(states[state])} ${lookOf(state).words}`).join(", ");
+  const summary = known
+    .map((state) => `${number(states[state])} ${styleOf(state).words}`)
+    .join(", ");
   const isTask = size.height < 40;
-  const tone = lookOf(known.includes("erred") ? "erred" : (known[0] ?? "")).tone;
+  const tone = styleOf(known.includes("erred") ? "erred" : (known[0] ?? "")).tone;
   return (
     <a
       href={link}
@@ -214,7 +216,7 @@ function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
       data-place={place}
       draggable={false}
       tabIndex={place === 0 ? 0 : -1}
-      title={isTask ? `${name}: ${lookOf(known[0] ?? "").words}` : `${name}: ${told}`}
+      title={isTask ? `${name}: ${styleOf(known[0] ?? "").words}` : `${name}: ${summary}`}
       style={{
         left: `${at.x - size.width / 2}px`,
         top: `${at.y - size.height / 2}px`,
@@ -230,8 +232,8 @@ function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
       ) : (
         <>
           <Meter
-            label={told}
-            parts={known.map((state) => [(states[state] ?? 0) / total, lookOf(state).tone])}
+            label={summary}
+            parts={known.map((state) => [(states[state] ?? 0) / total, styleOf(state).tone])}
           />
           <small>
             {number(states.memory ?? 0)} of {number(total)} done
@@ -293,12 +295,12 @@ function useNear(host: RefObject<HTMLElement | null>): number {
   const [near, setNear] = useState(-1);
   useEffect(() => {
     const over = new AbortController();
-    const look = ({ target }: Event) => {
+    const onHover = ({ target }: Event) => {
       const box = (target as Element).closest<HTMLElement>("[data-place]");
       setNear(Number(box?.dataset.place ?? -1));
     };
     for (const name of ["mouseover", "focusin"]) {
-      host.current?.addEventListener(name, look, { signal: over.signal });
+      host.current?.addEventListener(name, onHover, { signal: over.signal });
     }
     return () => over.abort();
   }, [host]);
@@ -317,7 +319,7 @@ const curve = (way: readonly Point[]): string =>
     .join("");
 
 function Legend({ of: { nodes } }: { of: GraphView }) {
-  const sums = Object.keys(stateLooks).map((state) => {
+  const sums = Object.keys(stateStyles).map((state) => {
     return [state, nodes.reduce((sum, { states }) => sum + (states[state] ?? 0), 0)] as const;
   });
   return (
@@ -325,7 +327,7 @@ function Legend({ of: { nodes } }: { of: GraphView }) {
       {sums.map(([state, sum]) =>
         sum === 0 ? null : (
           <span key={state}>
-            <i class={lookOf(state).tone} /> {number(sum)} {lookOf(state).words}
+            <i class={styleOf(state).tone} /> {number(sum)} {styleOf(state).words}
           </span>
         ),
       )}

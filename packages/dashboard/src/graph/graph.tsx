@@ -55,7 +55,7 @@ const Empty = () => (
 function Shown({ graph, chosen }: { graph: Graph; chosen: string | null }) {
   const part = useMemo(() => partAround(graph, chosen), [graph, chosen]);
   return (
-    <Panel title="Graph" aside={<Looked at={graph} />}>
+    <Panel title="Graph" aside={<GraphSummary graph={graph} />}>
       {part.nodes.length === 0 ? (
         <p>
           {chosen} has no tasks now. <a href={linkTo("graph")}>Show all functions</a>
@@ -99,7 +99,7 @@ function Choice({ of: graph, chosen }: { of: Graph; chosen: string | null }) {
   );
 }
 
-function Looked({ at: { of, looked, total, nodes } }: { at: Graph }) {
+function GraphSummary({ graph: { of, looked, total, nodes } }: { graph: Graph }) {
   if (of === "tasks") return <>{count(total, "task")}</>;
   return (
     <>

@@ -26,7 +26,7 @@ const briefRows = 12;
 export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps) {
   const { functionCount } = status;
   const live = functionProgress(status);
-  const past = bars === undefined ? [] : pastFunctions(status, bars.told);
+  const past = bars === undefined ? [] : pastFunctions(status, bars.header);
   const rows = [...live.map(rowOfLive), ...past.map(rowOfPast)];
   const shown = isBrief ? rows.slice(0, briefRows) : rows;
   if (rows.length === 0) return <p class="soft">No tasks yet.</p>;

@@ -71,11 +71,11 @@ export interface PastFunction {
 /** Lists the functions that remain only in the task stream, by descending compute time. */
 export function pastFunctions(
   { functions, outcomes = [] }: Status,
-  told: Pick<Timeline, "functions" | "spent">,
+  timeline: Pick<Timeline, "functions" | "spent">,
 ): readonly PastFunction[] {
   const live = new Set(functions.map(({ name }) => name));
-  const past = told.functions.map((name) => ({ name, done: 0, failed: 0, spentMs: 0 }));
-  for (const { function: place, kind, count, ms } of told.spent) {
+  const past = timeline.functions.map((name) => ({ name, done: 0, failed: 0, spentMs: 0 }));
+  for (const { function: place, kind, count, ms } of timeline.spent) {
     const one = past[place];
     if (one === undefined || (kind !== "compute" && kind !== "failed")) continue;
     one[kind === "compute" ? "done" : "failed"] += count;

@@ -12,17 +12,17 @@ type Call = Frame<ProfileNode>;
 export function FlameGraph({ of: root, search }: { of: ProfileNode; search: string }) {
   const host = useRef<HTMLDivElement>(null);
   const drawn = useRef<Drawn | null>(null);
-  const [told, setTold] = useState("");
+  const [caption, setCaption] = useState("");
   const width = useWidth(host);
   useEffect(() => {
     if (width === 0) return;
-    drawn.current ??= new Drawn(host.current as HTMLDivElement, setTold);
+    drawn.current ??= new Drawn(host.current as HTMLDivElement, setCaption);
     drawn.current.draw(root, { width, search: search.trim() });
   }, [root, width, search]);
   return (
     <>
       <p class="soft" role="status">
-        {search.trim() === "" ? "Click a call to enlarge it." : `${told}.`}{" "}
+        {search.trim() === "" ? "Click a call to enlarge it." : `${caption}.`}{" "}
         <span class="origins">
           <i class="own" /> your code <i class="installed" /> packages <i class="runtime" /> runtime
         </span>
@@ -46,7 +46,7 @@ class Drawn {
   #enlarged: readonly string[] = [];
   #isNew = true;
 
-  constructor(host: HTMLElement, tell: (text: string) => void) {
+  constructor(host: HTMLElement, onCaption: (text: string) => void) {
     this.#host = host;
     this.#chart = flamegraph<ProfileNode>()
       .cellHeight(20)
@@ -58,7 +58,7 @@ class Drawn {
       .setColorMapper(colourOf)
       .setSearchMatch(({ data }, text) => text !== "" && isLike(data, text.toLowerCase()))
       .setSearchHandler((found, sum, all) => {
-        tell(`${count(found.length, "call")} found, with ${percent(sum, all)} of the time`);
+        onCaption(`${count(found.length, "call")} found, with ${percent(sum, all)} of the time`);
       })
       .onClick((call) => {
         this.#enlarged = pathOf(call);

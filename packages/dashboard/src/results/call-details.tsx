@@ -3,7 +3,7 @@
 import { sizeText } from "@acme/runtime/text";
 import { useEffect, useRef } from "preact/hooks";
 import { duration } from "../shell/formats.js";
-import { Facts, Printed } from "../shell/parts.js";
+import { DetailList, Printed } from "../shell/parts.js";
 import { CallArrays } from "./arrays.js";
 import type { Run } from "./run.js";
 import { Pairs } from "./summary.js";
@@ -30,7 +30,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
           .replace(/^index/, "Index")}
         : <span class={String(cell("status"))}>{cell("status")}</span>
       </h1>
-      <Facts
+      <DetailList
         of={[
           ["Time", duration(milliseconds("seconds"))],
           ["CPU time", duration(milliseconds("cpu_seconds"))],

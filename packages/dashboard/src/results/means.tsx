@@ -137,7 +137,7 @@ const scaleOf = ({ name, settings }: Summary): Plot.ScaleOptions => ({
   ...numberAxis(settings.flatMap(({ low, high }) => [low, high])),
 });
 
-const starLook = { text: "note", fill: "var(--failed)", fontSize: 18 };
+const starStyle = { text: "note", fill: "var(--failed)", fontSize: 18 };
 
 function curvesChart(
   summary: Summary,
@@ -166,10 +166,10 @@ function curvesChart(
       isNumeric ? Plot.line(own, { ...place, stroke, sort: "x" }) : null,
       Plot.ruleX(own, { x: "x", y1: "low", y2: "high", dx, stroke, strokeWidth: 1.5 }),
       Plot.dot(own, { ...place, fill: stroke, r: 3.5 }),
-      Plot.text(own, { ...place, ...starLook, dx: dx + 9 }),
+      Plot.text(own, { ...place, ...starStyle, dx: dx + 9 }),
       Plot.text(
         own.filter(({ value }) => Number.isNaN(value)),
-        { x: "x", dx, frameAnchor: "bottom", ...starLook },
+        { x: "x", dx, frameAnchor: "bottom", ...starStyle },
       ),
     ];
   });
@@ -217,10 +217,10 @@ function rowsChart(
     marks: [
       Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),
       Plot.dot(shown, { ...place, fill: "var(--done)", r: 3.5 }),
-      Plot.text(shown, { ...place, ...starLook, dx: 9 }),
+      Plot.text(shown, { ...place, ...starStyle, dx: 9 }),
       Plot.text(
         shown.filter(({ value }) => Number.isNaN(value)),
-        { y: "y", frameAnchor: "left", ...starLook },
+        { y: "y", frameAnchor: "left", ...starStyle },
       ),
       Plot.tip(shown, Plot.pointer({ ...place, title: "title" })),
     ],

@@ -16,9 +16,9 @@ export function plottable(run: Run): Column[] {
       values.every((one, row) => one === null || one === input.values[row]),
     );
   const results = run.columns.filter(({ role, numbers }) => role === "result" && numbers !== null);
-  const telling = results.filter((column) => column.varies && !isInput(column));
+  const varying = results.filter((column) => column.varies && !isInput(column));
   const used = ["seconds", "cpu_seconds", "peak_bytes"].map((name) => run.column(name));
-  return [...new Set([...telling, ...results, ...used.filter(({ numbers }) => numbers !== null)])];
+  return [...new Set([...varying, ...results, ...used.filter(({ numbers }) => numbers !== null)])];
 }
 
 /** Whether calls have been made for at least half of the combinations of two columns. */

@@ -163,16 +163,16 @@ function meansMark(
     x: at,
     y: meanOf(rows.filter(isKnown), numbers),
   }));
-  const look = {
+  const style = {
     x: "x",
     y: "y",
     stroke: isRepeated ? "var(--text)" : "var(--done)",
     strokeWidth: 1.5,
   };
-  if (!isNumeric) return Plot.dot(means, { ...look, symbol: "diamond2", r: 5 });
+  if (!isNumeric) return Plot.dot(means, { ...style, symbol: "diamond2", r: 5 });
   return Plot.line(
     means.sort((a, b) => Number(a.x) - Number(b.x)),
-    look,
+    style,
   );
 }
 

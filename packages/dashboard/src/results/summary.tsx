@@ -1,6 +1,6 @@
 // The first and last sections of a report: the run's state with warnings and advice, and its provenance.
 import { count, duration, number } from "../shell/formats.js";
-import { Facts, Meter, Panel } from "../shell/parts.js";
+import { DetailList, Meter, Panel } from "../shell/parts.js";
 import type { Run } from "./run.js";
 
 const states: Readonly<Record<string, readonly [text: string, tone: string]>> = {
@@ -32,7 +32,7 @@ export function Summary({ run }: { run: Run }) {
           [failed / all, "failed"],
         ]}
       />
-      <Facts
+      <DetailList
         of={[
           ["Calls", number(all)],
           ["Done", number(done)],

@@ -18,7 +18,7 @@ export interface Asked<T> {
 
 type Listener = (asked: Asked<never>) => void;
 
-interface Question {
+interface Query {
   asked: Asked<never>;
   readonly listeners: Set<Listener>;
   readonly stop: () => void;
@@ -35,7 +35,7 @@ export interface Repeated<T> {
 /** Polls a source, sharing each request among its subscribers. */
 export class Inquirer {
   readonly source: Source;
-  readonly #questions = new Map<string, Question>();
+  readonly #queries = new Map<string, Query>();
 
   constructor(source: Source) {
     this.source = source;
@@ -45,26 +45,26 @@ export class Inquirer {
   watch<T>(repeated: Repeated<T>, listener: (asked: Asked<T>) => void): () => void {
     const { source } = this;
     const { name } = repeated;
-    let question = this.#questions.get(name);
-    if (question === undefined) {
-      const tell = (asked: Asked<T>) => {
-        question = this.#questions.get(name);
-        if (question === undefined) return;
-        question.asked = asked as Asked<never>;
-        for (const each of question.listeners) each(question.asked);
+    let query = this.#queries.get(name);
+    if (query === undefined) {
+      const notify = (asked: Asked<T>) => {
+        query = this.#queries.get(name);
+        if (query === undefined) return;
+        query.asked = asked as Asked<never>;
+        for (const each of query.listeners) each(query.asked);
       };
-      const stop = repeat(source, repeated, tell);
-      question = { asked: {}, listeners: new Set(), stop };
-      this.#questions.set(name, question);
+      const stop = repeat(source, repeated, notify);
+      query = { asked: {}, listeners: new Set(), stop };
+      this.#queries.set(name, query);
     }
-    const { asked, listeners, stop } = question;
+    const { asked, listeners, stop } = query;
     listeners.add(listener as Listener);
     listener(asked as Asked<T>);
     return () => {
       listeners.delete(listener as Listener);
       if (listeners.size > 0) return;
       stop();
-      this.#questions.delete(name);
+      this.#queries.delete(name);
     };
   }
 }
@@ -76,7 +76,7 @@ const troublePauseMs = 1000;
 function repeat<T>(
   source: Source,
   { ask, pauseMs }: Repeated<T>,
-  tell: (asked: Asked<T>) => void,
+  notify: (asked: Asked<T>) => void,
 ): () => void {
   let asked: Asked<T> = {};
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -96,7 +96,7 @@ function repeat<T>(
     if (isOver) return;
     // The scheduler shut down during the request, so ask again for the final state.
     if (!isFinal && source.ended?.aborted) return turn();
-    tell({ ...asked, isFinal });
+    notify({ ...asked, isFinal });
     // Recorded and final data never change, so stop polling.
     if (source.isRecorded || isFinal) return;
     timer = setTimeout(turn, nextMs * (document.hidden ? hiddenFactor : 1));
@@ -133,11 +133,14 @@ export function useInquirer(): Inquirer {
 export function useRepeated<T>(repeated: Repeated<T>): Asked<T> {
   const { name } = repeated;
   const inquirer = useInquirer();
-  const [told, setTold] = useState<{ name: string; asked: Asked<T> }>({ name, asked: {} });
+  const [result, setResult] = useState<{ name: string; asked: Asked<T> }>({ name, asked: {} });
   // The name identifies the request, so `repeated` need not be a dependency.
-  useEffect(() => inquirer.watch(repeated, (asked) => setTold({ name, asked })), [inquirer, name]);
+  useEffect(
+    () => inquirer.watch(repeated, (asked) => setResult({ name, asked })),
+    [inquirer, name],
+  );
   // After the name changes, ignore the response to the previous request.
-  return told.name === name ? told.asked : {};
+  return result.name === name ? result.asked : {};
 }
 
 /**
@@ -167,8 +170,8 @@ export function useFunctionColours(shown: readonly string[] = [], patienceMs = 0
   useEffect(() => {
     if (!isNew) return;
     const timer = setTimeout(async () => {
-      const told = await source.ask("timeline.json", { most: "0" }).catch(() => null);
-      if (told !== null) learnFunctions(told.functions);
+      const timeline = await source.ask("timeline.json", { most: "0" }).catch(() => null);
+      if (timeline !== null) learnFunctions(timeline.functions);
     }, patienceMs);
     return () => clearTimeout(timer);
   }, [source, isNew, patienceMs]);

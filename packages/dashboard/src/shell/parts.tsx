@@ -51,7 +51,7 @@ export function Meter(props: {
 }
 
 /** A list of labelled values. */
-export function Facts(props: {
+export function DetailList(props: {
   of: readonly (readonly [name: string, value: ComponentChildren])[];
 }) {
   return (

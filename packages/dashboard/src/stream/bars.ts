@@ -38,7 +38,7 @@ export interface Bar {
   readonly query: Readonly<Record<string, string>>;
 }
 
-type Told = Pick<
+type TimelineHeader = Pick<
   Timeline,
   "startMs" | "resolutionMs" | "functions" | "submitters" | "lanes" | "spent" | "leftOut"
 >;
@@ -46,7 +46,7 @@ type Told = Pick<
 const pauseSeconds = 30;
 
 export class StreamBars {
-  told: Told = {
+  header: TimelineHeader = {
     startMs: 0,
     resolutionMs: 1,
     leftOut: 0,
@@ -80,7 +80,7 @@ export class StreamBars {
   take(answer: Timeline): void {
     if (answer.epoch !== this.#epoch) this.#parts = [];
     this.#epoch = answer.epoch;
-    this.told = answer;
+    this.header = answer;
     for (const part of answer.parts) {
       this.#parts[part.index] = pieceOf(part, { part: part.index });
     }
@@ -125,7 +125,7 @@ export class StreamBars {
 
   /** Returns each function's total run time in milliseconds, including failed runs. */
   spentByFunction(): Map<string, number> {
-    const { functions, spent } = this.told;
+    const { functions, spent } = this.header;
     const sums = new Map<string, number>();
     for (const { function: place, kind, ms } of spent) {
       if (kind !== "compute" && kind !== "failed") continue;
@@ -141,8 +141,8 @@ export class StreamBars {
     for (const { source, columns, length } of this.#latest) {
       if (source !== "running") continue;
       for (let i = 0; i < length; i++) {
-        const address = this.told.lanes[columns.lane[i] as number]?.worker ?? "";
-        const name = this.told.functions[columns.function[i] as number] ?? "";
+        const address = this.header.lanes[columns.lane[i] as number]?.worker ?? "";
+        const name = this.header.functions[columns.function[i] as number] ?? "";
         const functions = workers.get(address) ?? new Map<string, number>();
         workers.set(address, functions.set(name, (functions.get(name) ?? 0) + 1));
       }
@@ -177,7 +177,7 @@ export class StreamBars {
         const awayMs = ms - (columns.startMs[i] as number);
         if (awayMs < 0 || awayMs > (columns.durationMs[i] as number)) continue;
         if (rowOfLane[columns.lane[i] as number] !== place) continue;
-        const name = this.told.functions[columns.function[i] as number] ?? "";
+        const name = this.header.functions[columns.function[i] as number] ?? "";
         found.set(name, (found.get(name) ?? 0) + 1);
       }
     }

@@ -19,12 +19,12 @@ export function useTimeline(): Asked<StreamBars> {
     name: "timeline",
     ask: async (source) => {
       await bars.update((query) => source.ask("timeline.json", query));
-      learnFunctions(bars.told.functions);
+      learnFunctions(bars.header.functions);
       return bars;
     },
     pauseMs: () => {
       if (bars.isPart) return 0;
-      return 1000 * Math.min(5, Math.max(1.5, bars.told.lanes.length / perSecond));
+      return 1000 * Math.min(5, Math.max(1.5, bars.header.lanes.length / perSecond));
     },
   });
 }

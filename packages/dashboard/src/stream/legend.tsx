@@ -2,8 +2,8 @@
 import type { BarKind } from "@acme/protocol/dashboard";
 import { percent } from "../shell/formats.js";
 import { FunctionName } from "../shell/parts.js";
+import { type Reserved, reserved, reservedStyle } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
-import { type Reserved, reserved, reservedLook } from "./looks.js";
 
 const words: Readonly<Record<Reserved, string>> = {
   failed: "failed",
@@ -18,7 +18,9 @@ const most = 6;
 export function Legend({ bars }: { bars: StreamBars }) {
   const spent = [...bars.spentByFunction()].sort(([, a], [, b]) => b - a);
   const total = spent.reduce((sum, [, ms]) => sum + ms, 0);
-  const kinds = new Set(bars.told.spent.map(({ kind }: { kind: BarKind }) => reservedLook(kind)));
+  const kinds = new Set(
+    bars.header.spent.map(({ kind }: { kind: BarKind }) => reservedStyle(kind)),
+  );
   return (
     <span class="looks">
       {spent.slice(0, most).map(([name, ms]) => (

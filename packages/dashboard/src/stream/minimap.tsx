@@ -2,8 +2,8 @@
 // or dragging moves.
 import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { useColours } from "../shell/colours.js";
+import { currentStyles, imageOf } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
-import { imageOf, looksNow } from "./looks.js";
 import { Raster } from "./raster.js";
 import { inOneRow } from "./rows.js";
 import { placed, type Run, type TimeView, type TimeWindow } from "./window.js";
@@ -29,9 +29,9 @@ export function Minimap({ bars, run, window, gutter, width, show }: MinimapProps
   useLayoutEffect(() => {
     const context = canvas.current?.getContext("2d");
     if (context == null || run.toMs <= 0) return;
-    const rows = inOneRow(bars.told.lanes, height);
+    const rows = inOneRow(bars.header.lanes, height);
     const frame = { rows, fromMs: run.fromMs, toMs: run.toMs, width: plot, scale: 1, across: 1 };
-    const { pixels } = raster.paint(bars, looksNow(), frame);
+    const { pixels } = raster.paint(bars, currentStyles(), frame);
     context.putImageData(imageOf(pixels, plot), 0, 0);
   }, [bars.lastMs, plot, isDark]);
   const spanMs = window.toMs - window.fromMs;

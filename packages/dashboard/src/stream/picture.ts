@@ -1,8 +1,8 @@
 // Draws the task stream on a canvas: the bars with their labels, the row labels and the time axis.
 import { toneColour } from "../shell/colours.js";
+import { currentStyles, imageOf } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
-import { imageOf, looksNow } from "./looks.js";
-import { type Looks, type Painted, Raster } from "./raster.js";
+import { type BarStyles, type Painted, Raster } from "./raster.js";
 import type { Row, Rows } from "./rows.js";
 import { type TimeWindow, tickLabel, ticks } from "./window.js";
 
@@ -28,11 +28,11 @@ export class Picture {
   readonly #raster = new Raster();
   /** An offscreen canvas for scaling, which `putImageData` cannot do. */
   readonly #copy = document.createElement("canvas");
-  #looks: Looks | null = null;
+  #styles: BarStyles | null = null;
 
   /** Discards the cached colours after a theme change. */
   forgetColours(): void {
-    this.#looks = null;
+    this.#styles = null;
   }
 
   /**
@@ -53,11 +53,11 @@ export class Picture {
     const context = canvas.getContext("2d");
     const plot = width - gutter;
     if (context === null || plot < 1) return 0;
-    this.#looks ??= looksNow();
+    this.#styles ??= currentStyles();
     // Half resolution also suffices for grouped rows, which vary little between pixels.
     const across = isMoving || rows.workersPerRow > 0 ? 0.5 : scale;
     const frame = { ...window, rows, width: Math.round(plot * across), scale, across };
-    const painted = this.#raster.paint(scene.bars, this.#looks, frame);
+    const painted = this.#raster.paint(scene.bars, this.#styles, frame);
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, ...size);
     const image = imageOf(painted.pixels, frame.width);
@@ -84,15 +84,15 @@ export class Picture {
     { wide }: Painted,
     across: number,
   ): void {
-    const { functions } = bars.told;
-    const looks = this.#looks as Looks;
+    const { functions } = bars.header;
+    const styles = this.#styles as BarStyles;
     for (const { function: place, row, from, to } of wide) {
       const { top, height, threads } = rows.rows[row] as Row;
       const name = functions[place];
       if (height < 11 || threads > 1 || name === undefined) continue;
       const letters = Math.floor(((to - from) / across - 8) / letter);
       if (letters < 3) continue;
-      context.fillStyle = isLight(looks.tiles[64 * looks.ofFunction(place)] as number)
+      context.fillStyle = isLight(styles.tiles[64 * styles.ofFunction(place)] as number)
         ? "#000000"
         : "#ffffff";
       const text = name.length > letters ? `${name.slice(0, letters - 1)}…` : name;
@@ -127,7 +127,7 @@ function nameRows(context: CanvasRenderingContext2D, { rows, gutter, nameOf }: S
 
 function drawTimes(context: CanvasRenderingContext2D, scene: Scene): void {
   const { bars, rows, window, width, gutter } = scene;
-  const { startMs } = bars.told;
+  const { startMs } = bars.header;
   const { fromMs, toMs } = window;
   const [at, stepMs] = ticks(startMs + fromMs, startMs + toMs, (width - gutter) / 90);
   const y = rows.height;

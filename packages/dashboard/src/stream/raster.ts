@@ -6,7 +6,7 @@ import type { Piece, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 
 /** The styles of bars, as canvas pixel values. */
-export interface Looks {
+export interface BarStyles {
   readonly count: number;
   /** The number of solid looks for functions. They come first, followed by the look for failures. */
   readonly functions: number;
@@ -60,38 +60,38 @@ export class Raster {
   #marks = new Uint8Array(0);
   #pixels = new Uint32Array(0);
 
-  paint(bars: StreamBars, looks: Looks, frame: Frame): Painted {
+  paint(bars: StreamBars, styles: BarStyles, frame: Frame): Painted {
     const { rows, width, scale, fromMs, toMs } = frame;
-    this.#clear(rows.rows.length, looks.count, width);
+    this.#clear(rows.rows.length, styles.count, width);
     const wide: Wide[] = [];
     let joined = 0;
-    for (const piece of bars.pieces(fromMs, toMs)) joined += this.#add(piece, looks, frame, wide);
+    for (const piece of bars.pieces(fromMs, toMs)) joined += this.#add(piece, styles, frame, wide);
     const size = width * Math.max(1, Math.round(rows.height * scale));
     if (this.#pixels.length === size) this.#pixels.fill(0);
     else this.#pixels = new Uint32Array(size);
-    this.#fill(this.#pixels, looks, frame);
-    this.#showMarks(this.#pixels, looks, frame);
+    this.#fill(this.#pixels, styles, frame);
+    this.#showMarks(this.#pixels, styles, frame);
     return { pixels: this.#pixels, wide, joined };
   }
 
   /** Resets the buffers, skipping looks that the last frame did not use. */
-  #clear(rows: number, looks: number, width: number): void {
+  #clear(rows: number, styles: number, width: number): void {
     const size = rows * (width + 1);
-    if (this.#steps.length !== size * looks) {
-      this.#steps = new Float32Array(size * looks);
-      this.#used = new Uint8Array(looks);
+    if (this.#steps.length !== size * styles) {
+      this.#steps = new Float32Array(size * styles);
+      this.#used = new Uint8Array(styles);
       this.#marks = new Uint8Array(rows * width);
       return;
     }
-    for (const [look, isUsed] of this.#used.entries()) {
-      if (isUsed === 1) this.#steps.fill(0, look * size, (look + 1) * size);
+    for (const [style, isUsed] of this.#used.entries()) {
+      if (isUsed === 1) this.#steps.fill(0, style * size, (style + 1) * size);
     }
     this.#used.fill(0);
     this.#marks.fill(0);
   }
 
   /** Accumulates the bars of a piece, and returns how many are narrower than a pixel. */
-  #add({ columns, length }: Piece, looks: Looks, frame: Frame, wide: Wide[]): number {
+  #add({ columns, length }: Piece, styles: BarStyles, frame: Frame, wide: Wide[]): number {
     const { rows, fromMs, toMs, width, across } = frame;
     const { startMs, durationMs, busyMs, lane, kind, failed } = columns;
     const { rowOfLane } = rows;
@@ -105,10 +105,10 @@ export class Raster {
       const span = (durationMs[i] as number) * perMs;
       if (!(row >= 0) || from >= width || from + span < 0) continue;
       const place = columns.function[i] as number;
-      const special = looks.ofKind[kind[i] as number] as number;
-      const look = special < 0 ? looks.ofFunction(place) : special;
-      this.#used[look] = 1;
-      const at = look * (width + 1) * rowCount + row;
+      const special = styles.ofKind[kind[i] as number] as number;
+      const style = special < 0 ? styles.ofFunction(place) : special;
+      this.#used[style] = 1;
+      const at = style * (width + 1) * rowCount + row;
       const share = span > 0 ? Math.min(1, (busyMs[i] as number) / (durationMs[i] as number)) : 1;
       if ((failed[i] as number) > 0) this.#mark(row * width, from, width);
       if (span < 1) {
@@ -139,8 +139,8 @@ export class Raster {
     this.#marks.fill(1, at + x, at + Math.min(width, x + markWidth));
   }
 
-  #showMarks(pixels: Uint32Array, looks: Looks, { rows, width, scale }: Frame): void {
-    const colour = looks.tiles[64 * looks.functions] as number;
+  #showMarks(pixels: Uint32Array, styles: BarStyles, { rows, width, scale }: Frame): void {
+    const colour = styles.tiles[64 * styles.functions] as number;
     for (let at = this.#marks.indexOf(1); at >= 0; at = this.#marks.indexOf(1, at + 1)) {
       const { top, height, threads } = rows.rows[Math.floor(at / width)] as Row;
       const first = Math.round(top * scale);
@@ -154,14 +154,14 @@ export class Raster {
    * columns are usually equal, so they are merged into one rectangle, which is painted when the height
    * changes.
    */
-  #fill(pixels: Uint32Array, looks: Looks, { rows, width, scale }: Frame): void {
+  #fill(pixels: Uint32Array, styles: BarStyles, { rows, width, scale }: Frame): void {
     const { length: count } = rows.rows;
     const bottoms = rows.rows.map(({ top, height }) =>
       Math.round(top * scale + Math.round(height * scale)),
     );
     const heights = rows.rows.map(({ height }) => Math.round(height * scale));
     const perThread = rows.rows.map(({ threads }, row) => (heights[row] as number) / threads);
-    const boxes = looks.count * count;
+    const boxes = styles.count * count;
     const steps = this.#steps;
     const shares = new Float32Array(boxes);
     const belows = new Float32Array(boxes);
@@ -172,11 +172,11 @@ export class Raster {
     const filled = new Float32Array(count);
     for (let x = 0; x <= width; x++) {
       filled.fill(0);
-      for (let look = 0; look < looks.count; look++) {
-        if (this.#used[look] === 0) continue;
-        const at = (look * (width + 1) + x) * count;
+      for (let style = 0; style < styles.count; style++) {
+        if (this.#used[style] === 0) continue;
+        const at = (style * (width + 1) + x) * count;
         for (let row = 0; row < count; row++) {
-          const box = look * count + row;
+          const box = style * count + row;
           const step = steps[at + row] as number;
           const below = filled[row] as number;
           if (step === 0 && below === belows[box] && x < width) {
@@ -194,7 +194,7 @@ export class Raster {
           const low = (bottoms[row] as number) - ((below + 0.5) | 0);
           if (high === highs[box] && low === lows[box]) continue;
           const area = { from: froms[box], to: x, high: highs[box], low: lows[box] } as Box;
-          if (area.high < area.low) paint({ pixels, width }, looks, look, area);
+          if (area.high < area.low) paint({ pixels, width }, styles, style, area);
           froms[box] = x;
           highs[box] = high;
           lows[box] = low;
@@ -219,15 +219,20 @@ interface Box {
   readonly low: number;
 }
 
-function paint({ pixels, width }: Picture, { tiles, functions }: Looks, look: number, box: Box) {
+function paint(
+  { pixels, width }: Picture,
+  { tiles, functions }: BarStyles,
+  style: number,
+  box: Box,
+) {
   const { from, to, high, low } = box;
-  const colour = tiles[look * 64] as number;
+  const colour = tiles[style * 64] as number;
   for (let y = high; y < low; y++) {
     const line = y * width;
-    if (look < functions && to - from > 8) pixels.fill(colour, line + from, line + to);
-    else if (look < functions) for (let x = from; x < to; x++) pixels[line + x] = colour;
+    if (style < functions && to - from > 8) pixels.fill(colour, line + from, line + to);
+    else if (style < functions) for (let x = from; x < to; x++) pixels[line + x] = colour;
     else {
-      const tile = look * 64 + (y & 7) * 8;
+      const tile = style * 64 + (y & 7) * 8;
       for (let x = from; x < to; x++) pixels[line + x] = tiles[tile + (x & 7)] as number;
     }
   }

@@ -111,7 +111,7 @@ it("finds where the latest work began", () => {
   expect(bars.recentMs).toBe(200_000);
 });
 
-const looks = {
+const styles = {
   ...{ count: 3, functions: 2, ofKind: Int8Array.from(barKinds, (_, i) => (i === 0 ? -1 : 2)) },
   tiles: new Uint32Array(3 * 64).map((_, i) => 1 + Math.floor(i / 64)),
   ofFunction: (place: number) => place,
@@ -121,7 +121,7 @@ const looks = {
 function paint(bars: StreamBars, lanes: TimelineLane[], width: number) {
   const rows = arrange(lanes, 14);
   const frame = { rows, fromMs: 0, toMs: 100, width, scale: 1, across: 1 };
-  const { pixels, joined } = new Raster().paint(bars, looks, frame);
+  const { pixels, joined } = new Raster().paint(bars, styles, frame);
   const { height = 0 } = rows.rows[0] ?? {};
   const columns = Array.from({ length: width }, (_, x) =>
     Array.from({ length: height }, (_, y) => pixels[y * width + x]),
@@ -141,7 +141,7 @@ it("draws sub-pixel bars by their share, and always draws failures", () => {
     ],
   });
   const { columns, joined, height } = paint(bars, [{ worker: "w", thread: 0 }], 10);
-  const halfOf = (look: number) => columns[0]?.filter((one) => one === look).length ?? 0;
+  const halfOf = (style: number) => columns[0]?.filter((one) => one === style).length ?? 0;
   expect(halfOf(1) + halfOf(2)).toBe(height);
   expect(Math.abs(halfOf(1) - halfOf(2))).toBeLessThanOrEqual(1);
   expect(columns[1]).toEqual(Array(height).fill(0));
@@ -160,7 +160,7 @@ it("fills a grouped row by its share of busy threads", () => {
   );
   // Six workers have a row, and three of them work.
   for (const column of columns) {
-    expect(column.filter((look) => look === 1)).toHaveLength(height / 2);
+    expect(column.filter((style) => style === 1)).toHaveLength(height / 2);
     expect(column.at(-1)).toBe(1);
   }
 });

@@ -40,7 +40,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
   const gutter = width < narrowWidth ? 0 : gutterWidth;
   const run = { fromMs: bars.firstMs, toMs: endMs, recentMs: bars.recentMs };
   const window = windowOf(view, run);
-  const { lanes } = bars.told;
+  const { lanes } = bars.header;
   // Lanes are only appended, so their count suffices to detect a change.
   const rows = useMemo(() => arrange(lanes, room, only), [lanes.length, room, only]);
   const joined = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });

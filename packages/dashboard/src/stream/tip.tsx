@@ -38,7 +38,7 @@ export function StreamTip({ pointed, bars, rows, nameOf, width }: TipProps) {
           {row.workers.length === 1
             ? nameOf(first)
             : `${count(row.workers.length, "worker")} from ${nameOf(first)} on`}
-          , at {tickLabel(bars.told.startMs + atMs, 1000)}
+          , at {tickLabel(bars.header.startMs + atMs, 1000)}
         </p>
       </div>
     );
@@ -66,7 +66,7 @@ const doings: Readonly<Record<Bar["kind"], string>> = {
 };
 
 function Run({ bar, bars }: { bar: Bar; bars: StreamBars }) {
-  const { functions, submitters, startMs } = bars.told;
+  const { functions, submitters, startMs } = bars.header;
   const submitter = functions[submitters[bar.function] ?? -1];
   const { kind, failed, isRunning, durationMs } = bar;
   const runs = bar.count > 1 ? `${number(bar.count)} short runs` : "";

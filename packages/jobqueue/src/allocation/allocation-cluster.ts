@@ -43,7 +43,7 @@ export class AllocationCluster implements ClusterHandle {
   readonly #parts: AllocationParts;
   readonly #logs: string;
   readonly #steps = new Set<NodeStep>();
-  readonly #toldLines = new Set<string>();
+  readonly #warnedLines = new Set<string>();
   readonly #closed = new AbortController();
   #closing: Promise<void> | undefined;
   #keepsLogs = false;
@@ -81,7 +81,7 @@ export class AllocationCluster implements ClusterHandle {
   }
 
   /** Warns once about each prologue line that has failed on any node. */
-  tellFailedPrologue(): void {
+  warnOfFailedPrologue(): void {
     const { directory, job } = this.#parts;
     let notes: string;
     try {
@@ -91,8 +91,8 @@ export class AllocationCluster implements ClusterHandle {
       return;
     }
     for (const failure of prologueFailures(job.prologue, notes)) {
-      if (this.#toldLines.has(failure)) continue;
-      this.#toldLines.add(failure);
+      if (this.#warnedLines.has(failure)) continue;
+      this.#warnedLines.add(failure);
       const advice = `Correct the line, or add || true if it may fail; see ${this.keepLogs()}`;
       this.#parts.warn(`${failure}\nThe workers continue without it. ${advice}`);
     }
@@ -170,7 +170,7 @@ export class AllocationCluster implements ClusterHandle {
       await scheduler.close("the cluster was closed");
     } finally {
       await Promise.all([...this.#steps].map((step) => step.end()));
-      this.tellFailedPrologue();
+      this.warnOfFailedPrologue();
       directory.remove();
       if (!this.#keepsLogs) cleanUpSync(this.#logs);
     }

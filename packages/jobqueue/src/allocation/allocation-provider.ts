@@ -43,8 +43,8 @@ export const allocationProvider: ClusterProvider = {
     const used = placement.length === nodes.length ? "" : `${placement.length} of `;
     const where = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
     const warning = fewerWorkersWarning(sized, wish);
-    if (warning !== undefined) line.say(`warning: ${warning}`);
-    line.say(`starting ${counted(count, "worker")} on ${where}`);
+    if (warning !== undefined) line.print(`warning: ${warning}`);
+    line.print(`starting ${counted(count, "worker")} on ${where}`);
     const cluster = await startCluster(placement, wish, whyOverOf(jobId, commands));
     try {
       await awaitWorkers(cluster, count, wish);
@@ -158,7 +158,7 @@ async function awaitWorkers(
       );
     }
     await Promise.race([arrive(count, callsDiffer ? allSizesMs : otherWorkersMs), failed]);
-    cluster.tellFailedPrologue();
+    cluster.warnOfFailedPrologue();
   } finally {
     await client.close();
   }

@@ -89,7 +89,7 @@ it("refuses a call that fits no node, and says what the nodes have", () => {
 
 it("suggests the largest memory per call at which worker overhead costs no slot", () => {
   const call = (mib: number) =>
-    ({ needs: { memoryBytes: (mib + 200) * MiB }, advice: "shell" }) as const;
+    ({ needs: { memoryBytes: (mib + 200) * MiB }, optionStyle: "shell" }) as const;
   const node = nodes.slice(1, 2);
   expect(fewerWorkersWarning(node, call(2000))).toMatch(
     /3 calls at once instead of 4.* 1800MiB or less/,

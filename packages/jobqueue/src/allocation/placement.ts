@@ -24,9 +24,9 @@ interface Size {
   readonly gpus: number;
 }
 
-type Wish = Pick<
+type PlacementRequest = Pick<
   ProvideOptions,
-  "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer" | "advice"
+  "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer" | "optionStyle"
 >;
 
 /**
@@ -35,7 +35,10 @@ type Wish = Pick<
  *
  * @throws AllocationError if a call fits on no node
  */
-export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeWorkers[] {
+export function placeWorkers(
+  nodes: readonly AllocatedNode[],
+  wish: PlacementRequest,
+): NodeWorkers[] {
   const { needs = {}, workers = Infinity, calls = Infinity, memPerWorker } = wish;
   const ownLimit = memPerWorker ? (parseMemory(memPerWorker) ?? 0) * mib : 0;
   const size = {
@@ -92,7 +95,7 @@ function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number):
 /** Returns a warning if the workers' memory overhead reduces the number of concurrent calls, or else undefined. */
 export function fewerWorkersWarning(
   nodes: readonly AllocatedNode[],
-  wish: Wish,
+  wish: PlacementRequest,
 ): string | undefined {
   const loss = overheadLoss(nodes, wish);
   if (loss === undefined) return undefined;
@@ -102,12 +105,12 @@ export function fewerWorkersWarning(
   );
 }
 
-function fittingText(nodes: readonly AllocatedNode[], wish: Wish): string {
+function fittingText(nodes: readonly AllocatedNode[], wish: PlacementRequest): string {
   const loss = overheadLoss(nodes, wish);
   return loss === undefined ? "" : ` (${loss.atMost} fits)`;
 }
 
-function overheadLoss(nodes: readonly AllocatedNode[], wish: Wish) {
+function overheadLoss(nodes: readonly AllocatedNode[], wish: PlacementRequest) {
   const { needs = {}, workers: limit = Infinity, calls = Infinity } = wish;
   const call = callMemoryOf(wish);
   if (call === undefined || wish.callsDiffer) return undefined;

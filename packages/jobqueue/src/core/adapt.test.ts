@@ -10,12 +10,12 @@ import { type ReconcileOptions, slotName } from "./state.js";
 function adapting(rules: Partial<AdaptRules> = {}, options: Partial<ReconcileOptions> = {}) {
   const bench = new Bench(options);
   const out = bench.do({ type: "adapt", rules: { ...adaptDefaults, ...rules } });
-  expect(out.wish).toBe(adaptDefaults.targetDurationMs);
+  expect(out.targetRequestMs).toBe(adaptDefaults.targetDurationMs);
   return bench;
 }
 
 /** One answer of the scheduler, and a second until the next one. */
-function wish(bench: Bench, workers: number | null): ReconcileOutbox {
+function answerTarget(bench: Bench, workers: number | null): ReconcileOutbox {
   const out = bench.do({ type: "wished", workers });
   bench.nowMs += 1_000;
   out.submit.push(...bench.do().submit);
@@ -25,7 +25,7 @@ function wish(bench: Bench, workers: number | null): ReconcileOutbox {
 /** Jobs that run with all their workers, all wished for, long ago. */
 function settled(jobs: number, rules: Partial<AdaptRules> = {}, processes = 1) {
   const bench = adapting(rules, { processes });
-  const refs = bench.submit(wish(bench, jobs * processes));
+  const refs = bench.submit(answerTarget(bench, jobs * processes));
   bench.runs(refs);
   bench.nowMs += 60_000;
   bench.see();
@@ -46,16 +46,16 @@ describe("growing", () => {
 
   it("submits up to the target at once, within the bounds", () => {
     const bench = adapting({ minimumJobs: 1, maximumJobs: 4 });
-    expect(wish(bench, 0).submit).toEqual([{ submission: 0, count: 1 }]);
-    const out = wish(bench, 100);
+    expect(answerTarget(bench, 0).submit).toEqual([{ submission: 0, count: 1 }]);
+    const out = answerTarget(bench, 100);
     expect(out.submit).toEqual([{ submission: 1, count: 3 }]);
     expect(out.notifications).toEqual([{ type: "scale", cause: "adapt", jobs: 4, before: 1 }]);
-    expect(wish(bench, 100).submit).toEqual([]);
+    expect(answerTarget(bench, 100).submit).toEqual([]);
   });
 
   it("counts workers of a job together", () => {
     const bench = adapting({}, { processes: 4 });
-    expect(wish(bench, 9).submit).toEqual([{ submission: 0, count: 3 }]);
+    expect(answerTarget(bench, 9).submit).toEqual([{ submission: 0, count: 3 }]);
   });
 
   it("asks again, also when the scheduler did not answer", () => {
@@ -63,47 +63,47 @@ describe("growing", () => {
     const out = bench.do({ type: "wished", workers: null });
     expect(out.wakeAtMs).toBe(bench.nowMs + adaptDefaults.intervalMs);
     bench.nowMs += adaptDefaults.intervalMs;
-    expect(bench.do().wish).toBe(adaptDefaults.targetDurationMs);
-    expect(bench.do().wish).toBeNull();
+    expect(bench.do().targetRequestMs).toBe(adaptDefaults.targetDurationMs);
+    expect(bench.do().targetRequestMs).toBeNull();
   });
 
   it("stops submitting while jobs are pending for long, and resumes when they run", () => {
     const bench = adapting({ patienceMs: 30_000 });
-    const refs = bench.submit(wish(bench, 2));
-    expect(bench.submit(wish(bench, 3))).toHaveLength(1);
+    const refs = bench.submit(answerTarget(bench, 2));
+    expect(bench.submit(answerTarget(bench, 3))).toHaveLength(1);
     bench.nowMs += 31_000;
     bench.poll();
-    expect(wish(bench, 10).submit).toEqual([]);
+    expect(answerTarget(bench, 10).submit).toEqual([]);
     bench.runs(refs);
     bench.state.slots.forEach((slot) => {
       if (slot.phase === "queued") bench.runs([slot.ref as JobRef]);
     });
-    expect(wish(bench, 10).submit).toEqual([{ submission: 2, count: 7 }]);
+    expect(answerTarget(bench, 10).submit).toEqual([{ submission: 2, count: 7 }]);
   });
 });
 
 describe("shrinking", () => {
   it("waits for several lower targets in a row, and uses the highest", () => {
     const { bench } = settled(4);
-    wish(bench, 4);
-    expect(wish(bench, 1).whoGoes).toBeNull();
-    expect(wish(bench, 2).whoGoes).toBeNull();
-    expect(wish(bench, 1).whoGoes).toBe(2);
+    answerTarget(bench, 4);
+    expect(answerTarget(bench, 1).whoGoes).toBeNull();
+    expect(answerTarget(bench, 2).whoGoes).toBeNull();
+    expect(answerTarget(bench, 1).whoGoes).toBe(2);
     // One question at a time.
-    expect(wish(bench, 1).whoGoes).toBeNull();
+    expect(answerTarget(bench, 1).whoGoes).toBeNull();
   });
 
   it("waits for the cooldown after growing", () => {
     const { bench, refs } = settled(2, { cooldownMs: 10_000 });
-    bench.runs([...refs, ...bench.submit(wish(bench, 4))]);
-    for (let i = 0; i < 8; i++) expect(wish(bench, 0).whoGoes).toBeNull();
-    for (let i = 0; i < 2; i++) wish(bench, 0);
+    bench.runs([...refs, ...bench.submit(answerTarget(bench, 4))]);
+    for (let i = 0; i < 8; i++) expect(answerTarget(bench, 0).whoGoes).toBeNull();
+    for (let i = 0; i < 2; i++) answerTarget(bench, 0);
     expect(bench.state.adapting?.asksWhoGoes).toBe(true);
   });
 
   it("retires whole jobs, least useful first, without replacing them", () => {
     const { bench, refs } = settled(3, {}, 2);
-    for (let i = 0; i < 3; i++) wish(bench, 2);
+    for (let i = 0; i < 3; i++) answerTarget(bench, 2);
     const [a, b, c] = refs.map((ref) => addresses(bench, ref)) as [string[], string[], string[]];
     // Of the second job only one worker may go.
     const out = bench.do({ type: "who-goes", workers: [...c, b[0] as string, ...a] });
@@ -116,7 +116,7 @@ describe("shrinking", () => {
 
   it("keeps a job whose workers cannot leave, and does not cancel it ever", () => {
     const { bench, refs } = settled(2);
-    for (let i = 0; i < 3; i++) wish(bench, 0);
+    for (let i = 0; i < 3; i++) answerTarget(bench, 0);
     const all = refs.flatMap((ref) => addresses(bench, ref));
     const { retire } = bench.do({ type: "who-goes", workers: all });
     expect(retire).toHaveLength(2);
@@ -137,21 +137,21 @@ describe("shrinking", () => {
 
   it("keeps a job if the target rises again before it is retired", () => {
     const { bench, refs } = settled(2);
-    for (let i = 0; i < 3; i++) wish(bench, 0);
-    wish(bench, 2);
+    for (let i = 0; i < 3; i++) answerTarget(bench, 0);
+    answerTarget(bench, 2);
     const workers = refs.flatMap((ref) => addresses(bench, ref));
     expect(bench.do({ type: "who-goes", workers }).retire).toEqual([]);
   });
 
   it("keeps pending jobs until they have been unneeded for long enough", () => {
     const bench = adapting({ patienceMs: 5_000, minimumJobs: 1 });
-    bench.runs(bench.submit(wish(bench, 1)));
-    const waiting = bench.submit(wish(bench, 4));
-    for (let i = 0; i < 4; i++) expect(wish(bench, i).cancel).toEqual([]);
+    bench.runs(bench.submit(answerTarget(bench, 1)));
+    const waiting = bench.submit(answerTarget(bench, 4));
+    for (let i = 0; i < 4; i++) expect(answerTarget(bench, i).cancel).toEqual([]);
     // It may yet be needed.
-    expect(wish(bench, 4).cancel).toEqual([]);
-    for (let i = 0; i < 5; i++) expect(wish(bench, 2).cancel).toEqual([]);
-    const out = wish(bench, 2);
+    expect(answerTarget(bench, 4).cancel).toEqual([]);
+    for (let i = 0; i < 5; i++) expect(answerTarget(bench, 2).cancel).toEqual([]);
+    const out = answerTarget(bench, 2);
     expect(out.cancel).toEqual([waiting[2], waiting[1]]);
     expect(out.submit).toEqual([]);
   });
@@ -162,27 +162,27 @@ describe("adaptive scaling", () => {
     const { bench } = settled(2);
     bench.do({ type: "scale", requestId: 1, jobs: 2 });
     bench.nowMs += 60_000;
-    expect(bench.do().wish).toBeNull();
+    expect(bench.do().targetRequestMs).toBeNull();
     expect(bench.do({ type: "wished", workers: 9 }).submit).toEqual([]);
   });
 
   it("ends when it is stopped, and keeps the existing jobs", () => {
     const { bench } = settled(2);
     bench.do({ type: "adapt", rules: null });
-    expect(bench.wait(60_000).wish).toBeNull();
+    expect(bench.wait(60_000).targetRequestMs).toBeNull();
     expect(bench.phases()).toEqual(["up", "up"]);
   });
 
   it("ends when the cluster closes, and requests no more targets", () => {
     const { bench, refs } = settled(1);
-    for (let i = 0; i < 3; i++) wish(bench, 0);
+    for (let i = 0; i < 3; i++) answerTarget(bench, 0);
     bench.do({ type: "close", requestId: 1, drain: true });
     const workers = refs.flatMap((ref) => addresses(bench, ref));
     expect(bench.do({ type: "who-goes", workers }).retire).toEqual([]);
     expect(bench.do({ type: "wished", workers: 9 }).submit).toEqual([]);
     for (let i = 0; i < 5; i++) {
       const out = bench.wait(1_500);
-      expect(out.wish).toBeNull();
+      expect(out.targetRequestMs).toBeNull();
       expect(out.wakeAtMs).toBeGreaterThan(bench.nowMs);
     }
   });
@@ -192,14 +192,14 @@ describe("adaptive scaling", () => {
     bench.do({ type: "detach", requestId: 1 });
     expect(bench.do({ type: "wished", workers: 9 }).notifications).toEqual([]);
     bench.do({ type: "request-gone", requestId: 1 });
-    expect(bench.wait(1_500).wish).toBe(adaptDefaults.targetDurationMs);
+    expect(bench.wait(1_500).targetRequestMs).toBe(adaptDefaults.targetDurationMs);
   });
 
   it("stops submitting after an impossible request, and reports it once", () => {
     const bench = adapting();
-    const refs = bench.submit(wish(bench, 2));
+    const refs = bench.submit(answerTarget(bench, 2));
     bench.do({ type: "wait", requestId: 7, workers: 1, timeoutMs: null });
-    for (const ref of refs) bench.say(ref, { reason: "PartitionConfig", isHopeless: true });
+    for (const ref of refs) bench.setStatus(ref, { reason: "PartitionConfig", isHopeless: true });
     const out = bench.poll();
     expect(out.cancel).toEqual(refs);
     const message = expect.stringContaining("the queue says PartitionConfig");
@@ -207,17 +207,17 @@ describe("adaptive scaling", () => {
       { type: "error", code: "NEVER_RUNS", message },
     ]);
     expect(out.replies).toMatchObject([{ requestId: 7, code: "WORKERS_NOT_STARTED", message }]);
-    for (let i = 0; i < 5; i++) expect(wish(bench, 2).submit).toEqual([]);
+    for (let i = 0; i < 5; i++) expect(answerTarget(bench, 2).submit).toEqual([]);
     const rules = { ...adaptDefaults };
     bench.do({ type: "adapt", rules });
-    expect(wish(bench, 2).submit).toHaveLength(1);
+    expect(answerTarget(bench, 2).submit).toHaveLength(1);
   });
 
   it("stops submitting when every job fails", () => {
     const bench = adapting();
     for (let i = 0; i < 40; i++) {
-      for (const ref of bench.submit(wish(bench, 1))) {
-        bench.say(ref, { state: "ended", outcome: "failed", word: "FAILED", exitCode: 1 });
+      for (const ref of bench.submit(answerTarget(bench, 1))) {
+        bench.setStatus(ref, { state: "ended", outcome: "failed", word: "FAILED", exitCode: 1 });
       }
       bench.submit(bench.poll());
     }
@@ -245,7 +245,7 @@ it("reports workers that join and leave", () => {
   const job = slotName(ref);
   const [added] = bench.runs(refs).notifications;
   expect(added).toEqual({ type: "worker", change: "added", job, address: `tls://${job}` });
-  bench.say(ref, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
+  bench.setStatus(ref, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
   const [removed] = bench.poll().notifications;
   expect(removed).toEqual({ type: "worker", change: "removed", job, address: `tls://${job}` });
 });

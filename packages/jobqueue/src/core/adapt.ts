@@ -24,12 +24,12 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
   const { state, nowMs } = turn;
   state.adapting = null;
   if (rules === null) return;
-  const [wishes, surplus, asksWhoGoes] = [[], null, false];
+  const [recentTargets, surplus, asksWhoGoes] = [[], null, false];
   const grewMs = Number.NEGATIVE_INFINITY;
   state.adapting = {
     rules,
     askAtMs: nowMs,
-    wishes,
+    recentTargets,
     unbounded: Number.POSITIVE_INFINITY,
     grewMs,
     surplus,
@@ -41,7 +41,7 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
 }
 
 /** Requests the scheduler's target number of workers, if the interval has passed. */
-export function askWish({ state, out, nowMs }: Turn): void {
+export function requestTarget({ state, out, nowMs }: Turn): void {
   const { adapting } = state;
   if (adapting === null || nowMs < adapting.askAtMs) return;
   if (isEnding(state)) {
@@ -49,7 +49,7 @@ export function askWish({ state, out, nowMs }: Turn): void {
     return;
   }
   adapting.askAtMs = Number.POSITIVE_INFINITY;
-  out.wish = adapting.rules.targetDurationMs;
+  out.targetRequestMs = adapting.rules.targetDurationMs;
 }
 
 /**
@@ -57,28 +57,28 @@ export function askWish({ state, out, nowMs }: Turn): void {
  *
  * @param workers - null if the scheduler did not answer
  */
-export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): void {
+export function scaleToTarget(turn: Turn, workers: number | null, pythonWorkers = 0): void {
   const { state, nowMs } = turn;
   const { adapting } = state;
   if (adapting === null) return;
-  const { rules, wishes } = adapting;
+  const { rules, recentTargets } = adapting;
   adapting.askAtMs = nowMs + rules.intervalMs;
   if (workers === null || isEnding(state)) return;
   const forPython = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
   const jobs = Math.ceil(Math.max(workers / state.processes, forPython));
-  const wish = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
+  const targetJobs = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
   adapting.unbounded = jobs;
-  wishes.push(wish);
-  if (wishes.length > rules.waitCount) wishes.shift();
+  recentTargets.push(targetJobs);
+  if (recentTargets.length > rules.waitCount) recentTargets.shift();
   // Once submissions have been given up, the target cannot exceed the jobs that exist.
   if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
   if (state.servesMap) dropUnreplaced(turn, rules);
   // Add the jobs that are finishing calls near their time limit, as the scheduler's target excludes those
   // calls.
   const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
-  const total = Math.max(wish, Math.min(jobs + finishing, rules.maximumJobs));
+  const total = Math.max(targetJobs, Math.min(jobs + finishing, rules.maximumJobs));
   if (total >= state.wantedJobs) growTo(turn, adapting, total);
-  else shrinkTowards(turn, adapting, wish);
+  else shrinkTowards(turn, adapting, targetJobs);
 }
 
 /**
@@ -90,23 +90,23 @@ function dropUnreplaced(turn: Turn, { maximumJobs }: AdaptRules): void {
   if (turn.state.wantedJobs > possible) want(turn, possible, "adapt");
 }
 
-function growTo(turn: Turn, adapting: Adapting, wish: number): void {
+function growTo(turn: Turn, adapting: Adapting, targetJobs: number): void {
   const { state, nowMs } = turn;
   adapting.surplus = null;
-  if (wish === state.wantedJobs || state.isBroken) return;
+  if (targetJobs === state.wantedJobs || state.isBroken) return;
   // Do not grow while the queue is slow: new jobs would only wait behind our pending ones. Detached runs
   // are exempt, since they can afford to wait and must regain their size after a change of coordinator.
   const isQueueLong = counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
   if (isQueueLong && state.detached === null) return;
   adapting.grewMs = nowMs;
-  want(turn, wish, "adapt");
+  want(turn, targetJobs, "adapt");
 }
 
-function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
+function shrinkTowards(turn: Turn, adapting: Adapting, targetJobs: number): void {
   const { state, out, nowMs } = turn;
-  const { rules, wishes } = adapting;
-  adapting.surplus ??= { sinceMs: nowMs, most: wish };
-  adapting.surplus.most = Math.max(adapting.surplus.most, wish);
+  const { rules, recentTargets } = adapting;
+  adapting.surplus ??= { sinceMs: nowMs, most: targetJobs };
+  adapting.surplus.most = Math.max(adapting.surplus.most, targetJobs);
   const { sinceMs, most } = adapting.surplus;
   // Cancel pending jobs only after `patienceMs`, since they cost nothing and would lose their queue
   // position. A detached run keeps one pending job for each remaining call, in case a running job times
@@ -114,9 +114,10 @@ function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
   const { live, up } = counts(turn);
   const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
   if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, unneeded);
-  const isHasty = wishes.length < rules.waitCount || nowMs - adapting.grewMs < rules.cooldownMs;
+  const isHasty =
+    recentTargets.length < rules.waitCount || nowMs - adapting.grewMs < rules.cooldownMs;
   if (isHasty || adapting.asksWhoGoes) return;
-  const excess = counts(turn).up - Math.max(...wishes);
+  const excess = counts(turn).up - Math.max(...recentTargets);
   if (excess <= 0) return;
   adapting.asksWhoGoes = true;
   out.whoGoes = excess * state.processes;
@@ -144,7 +145,7 @@ export function whoGoes(turn: Turn, workers: readonly string[]): void {
   adapting.asksWhoGoes = false;
   // The target may have risen since the scheduler was asked.
   if (adapting.surplus === null || isEnding(state)) return;
-  const excess = counts(turn).up - Math.max(...adapting.wishes);
+  const excess = counts(turn).up - Math.max(...adapting.recentTargets);
   const order = new Map(workers.map((address, at) => [address, at]));
   const free = [...state.slots.values()].filter(
     (slot) => isUp(slot) && slot.workers.every(({ address }) => order.has(address)),

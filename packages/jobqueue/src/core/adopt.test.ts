@@ -93,7 +93,7 @@ describe("a submission without an answer", () => {
 
   function unanswered() {
     const bench = new Bench({ tag, others: ["5_0"] });
-    bench.say({ jobId: "5", index: 0 }, { state: "running", comment: tag });
+    bench.setStatus({ jobId: "5", index: 0 }, { state: "running", comment: tag });
     bench.do({ type: "scale", requestId: 1, jobs: 2 });
     const out = bench.do({ ...busy, submission: 0 });
     expect([out.replies, out.submit]).toEqual([[], []]);
@@ -101,7 +101,7 @@ describe("a submission without an answer", () => {
   }
 
   const appear = (bench: Bench, jobId: string) => {
-    for (const index of [0, 1]) bench.say({ jobId, index }, { comment: tag });
+    for (const index of [0, 1]) bench.setStatus({ jobId, index }, { comment: tag });
   };
 
   it("is repeated if its jobs are not in the queue", () => {

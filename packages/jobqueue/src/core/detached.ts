@@ -52,7 +52,7 @@ export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null 
 export function nextMark(turn: Turn, detached: Detached, after?: Slot): JobMark | undefined {
   const { state, nowMs } = turn;
   const { endedCalls } = detached;
-  let last = laterMark(detached.spent, after?.mark ?? null);
+  let last = laterMark(detached.lastUsedRound, after?.mark ?? null);
   for (const slot of state.slots.values()) if (slot.expiring) last = laterMark(last, slot.mark);
   if (last === null || last.endedCalls < endedCalls) return { round: 0, endedCalls, atMs: nowMs };
   const round = last.round + 1;
@@ -132,7 +132,7 @@ export function inTheWay(state: ReconcileState, detached: Detached): Slot[] {
 export function noteSpent({ state }: Turn, slot: Slot, story: string): void {
   const { detached } = state;
   if (detached === null) return;
-  detached.spent = laterMark(detached.spent, slot.mark);
+  detached.lastUsedRound = laterMark(detached.lastUsedRound, slot.mark);
   detached.lastEnd = story;
 }
 
@@ -158,7 +158,7 @@ export function retryLater(turn: Turn, detached: Detached, why: SubmitFailure, t
 }
 
 /** Reports the cluster's demand for jobs, if it has changed. */
-export function tellDemand(turn: Turn, detached: Detached): void {
+export function reportDemand(turn: Turn, detached: Detached): void {
   const { state, out } = turn;
   const text = state.failures.at(-1)?.text ?? "";
   if (state.isBroken) holdUp(turn, detached, { kind: "given-up", text, retryAtMs: null });
@@ -169,7 +169,7 @@ export function tellDemand(turn: Turn, detached: Detached): void {
     obstacle: state.closing === null ? detached.obstacle : null,
     ...(state.quota ? { quota: state.quota } : {}),
   };
-  const told = JSON.stringify(demand);
-  if (told !== detached.told) out.demand = demand;
-  detached.told = told;
+  const demandJson = JSON.stringify(demand);
+  if (demandJson !== detached.reportedDemand) out.demand = demand;
+  detached.reportedDemand = demandJson;
 }

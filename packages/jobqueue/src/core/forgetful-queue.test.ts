@@ -20,7 +20,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     const bench = new Bench();
     let out = bench.do({ type: "scale", requestId: 1, jobs: 4 });
     const refs = bench.submit(out);
-    for (const ref of refs) bench.say(ref, { state: "running" });
+    for (const ref of refs) bench.setStatus(ref, { state: "running" });
     bench.nowMs += 2_000;
     bench.poll();
     bench.statuses.clear();
@@ -31,13 +31,13 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
 
   it("may say that a job has ended, and not how", () => {
     const { bench, refs } = running(4);
-    for (const ref of refs) bench.say(ref, { state: "ended", outcome: null });
+    for (const ref of refs) bench.setStatus(ref, { state: "ended", outcome: null });
     bench.nowMs += 10_000;
     const out = bench.poll();
     expect(out.notifications.filter(({ type }) => type === "error")).toEqual([]);
     expect(out.submit).toEqual([{ submission: 1, count: 4 }]);
     const fresh = bench.submit(out);
-    for (const ref of fresh) bench.say(ref, { state: "ended", outcome: null });
+    for (const ref of fresh) bench.setStatus(ref, { state: "ended", outcome: null });
     bench.nowMs += 1_000;
     expect(bench.poll().notifications).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
   });
@@ -45,7 +45,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
   it("need not report end times, which follow from the requested walltime", () => {
     const { bench, refs } = running(1, { walltimeMs: 3_600_000 });
     const [ref] = refs as [JobRef];
-    bench.say(ref, { startMs: bench.nowMs });
+    bench.setStatus(ref, { startMs: bench.nowMs });
     bench.poll();
     bench.nowMs += 3_500_000;
     expect(bench.poll().submit).toEqual([{ submission: 1, count: 1 }]);

@@ -19,7 +19,7 @@ export function noteEnd(turn: Turn, name: string, ending: string, level: Ending[
 }
 
 /** Logs the jobs that ended in this step, ahead of any messages about the consequences. */
-export function sayEnds({ endings, out }: Turn): void {
+export function logEndedJobs({ endings, out }: Turn): void {
   const lines = [...endings].flatMap(([ending, { level, names }]) =>
     names.length <= linesEach
       ? names.map((name) => ({ level, text: `job ${name} ended: ${ending}` }))

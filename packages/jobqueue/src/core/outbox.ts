@@ -124,13 +124,13 @@ export class ReconcileOutbox {
   tail: { slot: number; ref: JobRef }[] = [];
   poll = false;
   /** Asks the scheduler how many workers are needed to finish the work in this many milliseconds. */
-  wish: number | null = null;
+  targetRequestMs: number | null = null;
   /** Asks the scheduler to choose this many workers to retire, grouped by job. */
   whoGoes: number | null = null;
   /** Null if the forecast has not changed. */
   forecast: Forecast | null = null;
   /** Whether `view.runningJobs` has changed and must be sent to the scheduler. */
-  tellRunning = false;
+  reportRunning = false;
   /** A detached run's demand for jobs. Null if it has not changed. */
   demand: JobDemand | null = null;
   replies: Reply[] = [];

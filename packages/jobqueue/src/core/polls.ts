@@ -29,15 +29,15 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
     } else if (mayBeGone(slot, askedMs, state.limits.unknownMs)) vanished(turn, slot);
   }
   adoptStrays(turn, statuses);
-  tellRunning(turn);
+  reportRunning(turn);
   if (state.doubtMs !== null && askedMs > state.doubtMs) state.doubtMs = null;
 }
 
 /** Sends the running jobs to the scheduler, so that it does not restart a task that may still run in one. */
-function tellRunning({ state, out, nowMs }: Turn): void {
+function reportRunning({ state, out, nowMs }: Turn): void {
   const jobs = runningJobs(state, nowMs).join();
-  out.tellRunning ||= jobs !== state.toldRunning;
-  state.toldRunning = jobs;
+  out.reportRunning ||= jobs !== state.reportedRunning;
+  state.reportedRunning = jobs;
 }
 
 // Whether a job's absence from a poll means that it has ended. The poll may predate the job, and a busy

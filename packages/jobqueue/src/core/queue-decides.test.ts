@@ -11,7 +11,7 @@ function busyJob() {
   const { bench, refs } = running(1);
   const ref = refs[0]!;
   const startMs = bench.nowMs;
-  bench.say(ref, { startMs, endMs: startMs + 10 * minute });
+  bench.setStatus(ref, { startMs, endMs: startMs + 10 * minute });
   bench.poll();
   const see = (sight: object) => {
     bench.workers.set(slotName(ref), [{ ...idle("tls://busy"), occupancyS: 9, ...sight }]);
@@ -25,7 +25,7 @@ it("does not cancel a job at its old limit, and withdraws its replacement when i
   const { bench, ref, startMs } = busyJob();
   const near = bench.wait(9.5 * minute);
   const replacements = bench.submit(near);
-  bench.say(ref, { endMs: startMs + 60 * minute });
+  bench.setStatus(ref, { endMs: startMs + 60 * minute });
   expect(bench.poll().cancel).toEqual(replacements);
   bench.statuses.delete(slotName(replacements[0]!));
   bench.nowMs += 1_000;
@@ -36,14 +36,14 @@ it("does not cancel a job at its old limit, and withdraws its replacement when i
 
 it("keeps a suspended job whose worker is lost, until it has had time to return", () => {
   const { bench, ref } = busyJob();
-  bench.say(ref, { word: "SUSPENDED" });
+  bench.setStatus(ref, { word: "SUSPENDED" });
   bench.poll();
   bench.workers.clear();
   bench.see();
   const later = bench.wait(60 * minute);
   expect([later.cancel, later.submit]).toEqual([[], []]);
   expect(runningJobs(bench.state, bench.nowMs)).toEqual([slotName(ref)]);
-  bench.say(ref, { word: "RUNNING", endMs: bench.nowMs + 10 * minute });
+  bench.setStatus(ref, { word: "RUNNING", endMs: bench.nowMs + 10 * minute });
   expect(bench.poll().cancel).toEqual([]);
   expect(bench.wait(2 * minute).cancel).toEqual([ref]);
 });
@@ -56,7 +56,7 @@ it.each([
 ] as const)("a draining job that is %s after %d minutes has timed out: %s", (outcome, at, is) => {
   const { bench, ref } = busyJob();
   bench.wait(at * minute);
-  bench.say(ref, { state: "ended", outcome });
+  bench.setStatus(ref, { state: "ended", outcome });
   expect(bench.poll().changed[0]?.isTimedOut).toBe(is);
 });
 
@@ -81,7 +81,7 @@ it("gives up the place of a failed job that a lowered maximum does not allow it 
   bench.do({ type: "serve-map" });
   limit(0);
   expect(bench.state.wantedJobs).toBe(1);
-  bench.say(ref, { state: "ended", outcome: "failed" });
+  bench.setStatus(ref, { state: "ended", outcome: "failed" });
   bench.poll();
   bench.do({ type: "wished", workers: 0 });
   expect(bench.state.wantedJobs).toBe(0);
@@ -101,9 +101,9 @@ it.each([
   const bench = new Bench();
   bench.do({ type: "adapt", rules: adaptDefaults });
   const [ref] = bench.submit(bench.do({ type: "wished", workers: 1 }));
-  bench.say(ref!, { reason: before });
+  bench.setStatus(ref!, { reason: before });
   bench.poll();
-  bench.say(ref!, { reason, isHopeless: true });
+  bench.setStatus(ref!, { reason, isHopeless: true });
   const out = bench.poll();
   expect(out.cancel).toHaveLength(cancelled);
   expect(out.forecast?.why).toContain(reason);
@@ -114,7 +114,7 @@ it("lets jobs end by themselves when their scheduler closes, and cancels those t
   const waiting = bench.submit(bench.do({ type: "scale", requestId: 2, jobs: 3 }));
   const out = bench.do({ type: "close", requestId: 3, drain: false, stopsWorkers: true });
   expect(out.cancel).toEqual(waiting);
-  bench.say(refs[0]!, { state: "ended", outcome: "completed" });
+  bench.setStatus(refs[0]!, { state: "ended", outcome: "completed" });
   bench.poll();
   expect(bench.wait(10_000).cancel).toEqual([refs[1]]);
 });

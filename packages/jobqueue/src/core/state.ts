@@ -49,7 +49,7 @@ export interface DetachedOptions {
   isRefusalFinal: boolean;
   endedCalls: number;
   /** The latest mark of any ended job. `lastEnd` describes how the most recent job ended. */
-  spent: JobMark | null;
+  lastUsedRound: JobMark | null;
   lastEnd: string;
   /** Whether an earlier process has submitted jobs for this cluster. */
   readonly hasEarlierJobs?: boolean | undefined;
@@ -64,7 +64,7 @@ export interface Detached extends DetachedOptions {
   /** Submissions in a row that failed in the same way. */
   refusals: number;
   /** The last reported demand, as JSON. */
-  told: string;
+  reportedDemand: string;
 }
 
 export class ReconcileState {
@@ -91,7 +91,7 @@ export class ReconcileState {
   /** Whether the batch system has accepted this request before, so that a limit blocking it may be temporary. */
   wasPossible: boolean;
   /** The list of running jobs that was last sent to the scheduler. */
-  toldRunning = "";
+  reportedRunning = "";
   wantedJobs = 0;
   /** A lower bound on the duration of the waiting tasks. */
   nextTaskMs = 0;
@@ -157,7 +157,9 @@ export class ReconcileState {
     this.wasPossible = detached?.hasEarlierJobs === true;
     this.quota = detached?.quota ?? null;
     if (this.quota !== null) this.quotaRefusals = this.limits.inheritedRefusals;
-    this.detached = detached ? { ...detached, obstacle: null, refusals: 0, told: "" } : null;
+    this.detached = detached
+      ? { ...detached, obstacle: null, refusals: 0, reportedDemand: "" }
+      : null;
   }
 }
 
@@ -357,7 +359,7 @@ export interface Adapting {
   /** When to request the scheduler's next target. Infinity while a request is pending. */
   askAtMs: number;
   /** The scheduler's recent targets in jobs, oldest first. */
-  wishes: number[];
+  recentTargets: number[];
   /** The latest target before the bounds were applied. It excludes the tasks of retiring workers. */
   unbounded: number;
   grewMs: number;

@@ -49,7 +49,7 @@ describe("with a job quota", () => {
       bench.array += 1;
       const jobId = `${bench.array}`;
       const refs = Array.from({ length: count }, (_, index) => ({ jobId, index }));
-      for (const ref of refs) bench.say(ref, {});
+      for (const ref of refs) bench.setStatus(ref, {});
       last = bench.do({ type: "submitted", submission, refs });
     }
     return last;
@@ -120,7 +120,7 @@ describe("shrinking", () => {
     expect(out.retire.flatMap(({ workers }) => workers)).not.toContain("tls://big");
     for (const { slot } of out.retire) bench.do({ type: "retired", slot, ok: true });
     for (const ref of [small, refs[2] as JobRef, ...more]) {
-      bench.say(ref, { state: "ended", outcome: "completed", word: "COMPLETED" });
+      bench.setStatus(ref, { state: "ended", outcome: "completed", word: "COMPLETED" });
     }
     const after = bench.poll();
     expect(after.cancel).toEqual([]);
@@ -148,7 +148,7 @@ describe("shrinking", () => {
 describe("failures", () => {
   it("replaces a job that somebody killed", () => {
     const { bench, refs } = running(2);
-    bench.say(refs[0] as JobRef, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
+    bench.setStatus(refs[0] as JobRef, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
     const out = bench.poll();
     expect(out.submit).toEqual([]);
     expect(bench.wait(2_000).submit).toEqual([{ submission: 1, count: 1 }]);
@@ -156,27 +156,31 @@ describe("failures", () => {
 
   it("replaces a lost node's job at once", () => {
     const { bench, refs } = running(2);
-    bench.say(refs[0] as JobRef, { state: "ended", outcome: "node-failed", word: "NODE_FAIL" });
+    bench.setStatus(refs[0] as JobRef, {
+      state: "ended",
+      outcome: "node-failed",
+      word: "NODE_FAIL",
+    });
     expect(bench.poll().submit).toEqual([{ submission: 1, count: 1 }]);
   });
 
   it("replaces a job as soon as it is ending, and still counts its end as a failure", () => {
     const { bench, refs } = running(2);
-    bench.say(refs[0] as JobRef, { state: "ending", word: "COMPLETING", endMs: bench.nowMs });
+    bench.setStatus(refs[0] as JobRef, { state: "ending", word: "COMPLETING", endMs: bench.nowMs });
     const out = bench.poll();
     expect(out.submit).toEqual([{ submission: 1, count: 1 }]);
     expect(out.retire).toEqual([]);
     bench.submit(out);
-    bench.say(refs[0] as JobRef, { state: "ended", outcome: "failed", word: "FAILED" });
+    bench.setStatus(refs[0] as JobRef, { state: "ended", outcome: "failed", word: "FAILED" });
     expect(bench.poll().submit).toEqual([]);
     expect(bench.state.failures).toHaveLength(1);
   });
 
   it("cancels the replacement if the ending job was only requeued", () => {
     const { bench, refs } = running(2);
-    bench.say(refs[0] as JobRef, { state: "ending", word: "COMPLETING" });
+    bench.setStatus(refs[0] as JobRef, { state: "ending", word: "COMPLETING" });
     const more = bench.submit(bench.poll());
-    bench.say(refs[0] as JobRef, { state: "pending", word: "PENDING", reason: "BeginTime" });
+    bench.setStatus(refs[0] as JobRef, { state: "pending", word: "PENDING", reason: "BeginTime" });
     expect(bench.poll().cancel).toEqual(more);
   });
 
@@ -185,9 +189,9 @@ describe("failures", () => {
     const [first] = refs as [JobRef, JobRef];
     bench.workers.delete(slotName(first));
     bench.see();
-    bench.say(first, { state: "ending", word: "COMPLETING" });
+    bench.setStatus(first, { state: "ending", word: "COMPLETING" });
     expect(bench.poll().submit).toEqual([]);
-    bench.say(first, { state: "pending", word: "PENDING", reason: "BeginTime" });
+    bench.setStatus(first, { state: "pending", word: "PENDING", reason: "BeginTime" });
     bench.poll();
     const out = bench.wait(120_000);
     expect([out.submit, out.cancel]).toEqual([[], []]);
@@ -199,9 +203,9 @@ describe("failures", () => {
     for (const requeues of [true, false]) {
       const { bench, refs } = running(2, { requeues });
       const [first] = refs as [JobRef, JobRef];
-      bench.say(first, { startMs: bench.nowMs - 600_000, endMs: null });
+      bench.setStatus(first, { startMs: bench.nowMs - 600_000, endMs: null });
       bench.poll();
-      bench.say(first, { endMs: bench.nowMs + 5_000 });
+      bench.setStatus(first, { endMs: bench.nowMs + 5_000 });
       const out = bench.poll();
       expect([out.submit.length, out.retire.length]).toEqual(requeues ? [0, 0] : [1, 1]);
     }
@@ -213,7 +217,7 @@ describe("failures", () => {
     bench.workers.set(slotName(ref), [idle("tcp://first")]);
     bench.see();
     const times = { startMs: bench.nowMs - 2_000, endMs: bench.nowMs + 3_000 };
-    bench.say(ref, { state: "running", word: "RUNNING", isPreempted: true, ...times });
+    bench.setStatus(ref, { state: "running", word: "RUNNING", isPreempted: true, ...times });
     const out = bench.poll();
     expect([out.submit, out.retire]).toEqual([[], []]);
   });
@@ -240,7 +244,7 @@ describe("failures", () => {
   it("cancels a job whose workers never connect, and reads its output", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 }));
-    bench.say(refs[0] as JobRef, { state: "running", word: "RUNNING" });
+    bench.setStatus(refs[0] as JobRef, { state: "running", word: "RUNNING" });
     bench.poll();
     const out = bench.wait(121_000);
     expect(out.cancel).toEqual(refs);
@@ -249,7 +253,8 @@ describe("failures", () => {
 
   it("says in one line how many jobs ended in the same way", () => {
     const { bench, refs } = running(6);
-    for (const ref of refs) bench.say(ref, { state: "ended", outcome: "failed", word: "FAILED" });
+    for (const ref of refs)
+      bench.setStatus(ref, { state: "ended", outcome: "failed", word: "FAILED" });
     const texts = bench.poll().log.map(({ text }) => text);
     const names = refs.slice(0, 3).map(slotName).join(", ");
     expect(texts[0]).toBe(`6 jobs ended: failed (${names} and 3 more)`);
@@ -262,7 +267,12 @@ describe("failures", () => {
     bench.do({ type: "wait", requestId: 9, workers: 1, timeoutMs: null });
     for (let i = 0; i < 4; i++) {
       const [ref] = bench.submit(out);
-      bench.say(ref as JobRef, { state: "ended", outcome: "failed", word: "FAILED", exitCode: 7 });
+      bench.setStatus(ref as JobRef, {
+        state: "ended",
+        outcome: "failed",
+        word: "FAILED",
+        exitCode: 7,
+      });
       out = bench.poll();
       if (i < 3) out = bench.wait((out.wakeAtMs as number) - bench.nowMs);
     }
@@ -307,7 +317,7 @@ describe("failures", () => {
     const bench = new Bench();
     const [ref] = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 })) as [JobRef];
     bench.do({ type: "wait", requestId: 2, workers: 1, timeoutMs: 5_000 });
-    bench.say(ref, { state: "ended", outcome: "failed", exitCode: 1 });
+    bench.setStatus(ref, { state: "ended", outcome: "failed", exitCode: 1 });
     const [tail] = bench.poll().tail;
     bench.do({ type: "log-tail", slot: tail?.slot as number, text: "no interface ib7" });
     bench.submit(bench.wait(2_500));
@@ -347,7 +357,7 @@ describe("requests that can never run", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 2 }));
     bench.do({ type: "wait", requestId: 2, workers: 2, timeoutMs: 60_000 });
-    for (const ref of refs) bench.say(ref, { reason: "PartitionConfig", isHopeless: true });
+    for (const ref of refs) bench.setStatus(ref, { reason: "PartitionConfig", isHopeless: true });
     const out = bench.poll();
     expect(out.replies).toMatchObject([{ requestId: 2, code: "WORKERS_NOT_STARTED" }]);
     expect(JSON.stringify(out.replies)).toContain("PartitionConfig");
@@ -360,13 +370,13 @@ describe("requests that can never run", () => {
     const waiting = { coming: 2, why: "In the queue: 2 × PENDING.", never: false };
     expect(bench.poll().forecast).toEqual(waiting);
     expect(bench.poll().forecast).toBeNull();
-    bench.say(first, { reason: "PartitionConfig", isHopeless: true });
+    bench.setStatus(first, { reason: "PartitionConfig", isHopeless: true });
     expect(bench.poll().forecast).toMatchObject({
       coming: 1,
       why: expect.stringMatching(/^1 job can never run \(\d+_0\): the queue says PartitionConfig$/),
       never: true,
     });
-    bench.say(first, { reason: "", isHopeless: false });
+    bench.setStatus(first, { reason: "", isHopeless: false });
     expect(bench.runs([first, second]).forecast).toEqual({ coming: 0, why: "", never: false });
   });
 });
@@ -375,7 +385,7 @@ describe("time limits", () => {
   it("asks for another job first, then lets the old one leave", () => {
     const { bench, refs } = running(1);
     const startMs = bench.nowMs;
-    bench.say(refs[0] as JobRef, { startMs, endMs: startMs + 3_600_000 });
+    bench.setStatus(refs[0] as JobRef, { startMs, endMs: startMs + 3_600_000 });
     bench.poll();
     expect(bench.wait(3_600_000 - 121_000).submit).toEqual([]);
     const out = bench.wait(2_000);
@@ -391,7 +401,7 @@ describe("time limits", () => {
   it("starts no task that a job cannot finish, but lets running tasks continue", () => {
     const { bench, refs } = running(1);
     const endMs = bench.nowMs + hourMs;
-    bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs });
+    bench.setStatus(refs[0] as JobRef, { startMs: bench.nowMs, endMs });
     bench.poll();
     const see = (nextTaskMs: number) => {
       const bySlot = new Map(bench.workers);
@@ -408,7 +418,7 @@ describe("time limits", () => {
     expect([later.cancel, later.submit]).toEqual([[], []]);
     expect((bench.poll().wakeAtMs as number) - bench.nowMs).toBe(30_000);
     // The queue may know of its end before the scheduler does.
-    bench.say(refs[0] as JobRef, { state: "ending", word: "COMPLETING" });
+    bench.setStatus(refs[0] as JobRef, { state: "ending", word: "COMPLETING" });
     bench.submit(bench.poll());
     bench.workers.clear();
     expect([see(0).cancel, bench.phases()]).toEqual([[], ["draining", "queued"]]);
@@ -416,7 +426,7 @@ describe("time limits", () => {
 
   it("replaces a job that holds results and has no time for more tasks", () => {
     const { bench, refs } = running(1);
-    bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
+    bench.setStatus(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
     bench.poll();
     const see = (occupancyS: number) => {
       const [worker] = bench.workers.get(slotName(refs[0] as JobRef)) ?? [];
@@ -432,7 +442,7 @@ describe("time limits", () => {
 
   it("attempts tasks that seem too long for any job, and warns once", () => {
     const { bench, refs } = running(1);
-    bench.say(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
+    bench.setStatus(refs[0] as JobRef, { startMs: bench.nowMs, endMs: bench.nowMs + hourMs });
     bench.poll();
     const see = () => {
       const bySlot = new Map(bench.workers);
@@ -447,7 +457,7 @@ describe("time limits", () => {
   it("gives a worker something to do before it has to leave", () => {
     const { bench, refs } = running(1);
     const startMs = bench.nowMs - 10 * minuteMs;
-    bench.say(refs[0] as JobRef, { startMs, endMs: startMs + hourMs });
+    bench.setStatus(refs[0] as JobRef, { startMs, endMs: startMs + hourMs });
     bench.poll();
     const bySlot = new Map(bench.workers);
     const out = bench.do({ type: "workers", bySlot, nextTaskMs: 55 * minuteMs });

@@ -12,15 +12,15 @@
 // running, and `up` when `workers` lists all its workers.
 
 import { assertNever } from "@acme/protocol";
-import { askWish, beginAdapting, whoGoes, wished } from "./adapt.js";
-import { tellDemand } from "./detached.js";
+import { beginAdapting, requestTarget, scaleToTarget, whoGoes } from "./adapt.js";
+import { reportDemand } from "./detached.js";
 import { grow, shrink, submitFailed, submitted } from "./grow.js";
-import { awaitExit, cancel, drain, endsByItself, sayEnds, tailed } from "./job-ends.js";
+import { awaitExit, cancel, drain, endsByItself, logEndedJobs, tailed } from "./job-ends.js";
 import type { AdoptedJob, Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
 import { planPoll, polled, pollFailed, take } from "./polls.js";
 import { type ReconcileState, reportOf, type Turn, want } from "./state.js";
 import { replaceExpiring } from "./time-limits.js";
-import { answerWaiters, forgetRequest, tellForecast } from "./waiters.js";
+import { answerWaiters, forgetRequest, reportForecast } from "./waiters.js";
 import { retired, sawWorkers, watchSlots } from "./watch.js";
 
 export function step(
@@ -33,20 +33,20 @@ export function step(
   for (const event of events) handle(turn, event);
   watchSlots(turn);
   replaceExpiring(turn);
-  askWish(turn);
+  requestTarget(turn);
   if (state.closing === null && state.detaching === null) {
     shrink(turn);
     grow(turn);
   }
-  if (state.detached !== null) tellDemand(turn, state.detached);
+  if (state.detached !== null) reportDemand(turn, state.detached);
   answerWaiters(turn);
   // The forecast scans all jobs, so compute it only after a change.
   if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
-    tellForecast(turn);
+    reportForecast(turn);
   endDetaching(turn);
   endClosing(turn);
   planPoll(turn);
-  sayEnds(turn);
+  logEndedJobs(turn);
   for (const id of turn.touched) {
     const slot = state.slots.get(id);
     if (slot !== undefined) out.changed.push(reportOf(slot));
@@ -65,7 +65,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       beginAdapting(turn, event.rules);
       return;
     case "wished":
-      wished(turn, event.workers, event.pythonWorkers);
+      scaleToTarget(turn, event.workers, event.pythonWorkers);
       return;
     case "who-goes":
       whoGoes(turn, event.workers);

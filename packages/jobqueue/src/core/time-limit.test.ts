@@ -7,7 +7,7 @@ const advice = { level: "warn", text: expect.stringMatching(/time limit.*longer 
 
 it("names the limit that has ended a job without notice", () => {
   const { bench, refs } = running(1);
-  bench.say(refs[0]!, { state: "ended", outcome: "timeout" });
+  bench.setStatus(refs[0]!, { state: "ended", outcome: "timeout" });
   expect(bench.poll().log).toEqual([advice]);
 });
 
@@ -20,9 +20,9 @@ it.each([
   const ref = refs[0]!;
   bench.workers.set(slotName(ref), [{ ...idle("tls://busy"), occupancyS: 9 }]);
   bench.see();
-  bench.say(ref, { startMs: bench.nowMs - 600_000, endMs: bench.nowMs + 30_000 });
+  bench.setStatus(ref, { startMs: bench.nowMs - 600_000, endMs: bench.nowMs + 30_000 });
   const [retire] = bench.poll().retire;
   bench.do({ type: "retired", slot: retire!.slot, ok: true, isLost });
-  bench.say(ref, { state: "ended", outcome });
+  bench.setStatus(ref, { state: "ended", outcome });
   expect(bench.poll().log).toEqual(log);
 });

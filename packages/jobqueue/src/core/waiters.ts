@@ -52,7 +52,7 @@ function obstacleOf(state: ReconcileState): { possible: number; why: string } | 
 }
 
 /** Sends the forecast to the scheduler if it has changed. */
-export function tellForecast({ state, out }: Turn): void {
+export function reportForecast({ state, out }: Turn): void {
   const forecast = forecastOf(state);
   const { coming, why, never } = state.forecast ?? {};
   if (forecast.coming === coming && forecast.why === why && forecast.never === never) return;

@@ -107,13 +107,13 @@ function stay({ state, nowMs, touched }: Turn, slot: Slot): void {
 // Updates a slot from the batch system's status of its job. grow.ts decides whether an ended job is
 // replaced.
 
-export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
-  if (said.state === "ended" && said.outcome === null) {
+export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void {
+  if (reported.state === "ended" && reported.outcome === null) {
     vanished(turn, slot);
     return;
   }
   const before = slot.status;
-  const status = withEnd(withPatience(turn, said), turn.state.walltimeMs);
+  const status = withEnd(withPatience(turn, reported), turn.state.walltimeMs);
   slot.status = status;
   noteTimes(turn, slot, before, status);
   if (turn.state.requeues && (status.isPreempted || endsEarlier(before, status))) {
@@ -271,7 +271,7 @@ export function sawWorkers(
     if (slot.ref === null) continue;
     slot.members = bySlot.get(slotName(slot.ref)) ?? [];
     const workers = slot.members.filter(({ isPython }) => !isPython);
-    if (workers.length > 0 || slot.workers.length > 0) tell(turn, slot, workers);
+    if (workers.length > 0 || slot.workers.length > 0) reportWorkerChanges(turn, slot, workers);
     slot.workers = workers;
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
@@ -280,7 +280,11 @@ export function sawWorkers(
   }
 }
 
-function tell(turn: Turn, { id, ref, workers }: Slot, now: readonly WorkerSight[]): void {
+function reportWorkerChanges(
+  turn: Turn,
+  { id, ref, workers }: Slot,
+  now: readonly WorkerSight[],
+): void {
   if (now.length !== workers.length) turn.touched.add(id);
   if (ref === null || isSame(now, workers)) return;
   const job = slotName(ref);

@@ -54,8 +54,10 @@ export function takeoverOf(
     return { ref, mark, isStandby: after !== undefined && after === ownJob?.name };
   });
   const names = new Set(found.map(({ ref }) => slotName(ref)));
-  const over = [...ours].flatMap(([name, { mark }]) => (names.has(name) ? [] : (mark ?? [])));
-  const isProven = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
+  const endedJobMarks = [...ours].flatMap(([name, { mark }]) =>
+    names.has(name) ? [] : (mark ?? []),
+  );
+  const canSubmitFromJob = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
   const started = predecessor ? (left ?? []) : [];
   const running = started.filter(({ state }) => state === "running" || state === "ending");
   const nameOf = ({ ref }: JobStatus) => slotName(ref);
@@ -77,9 +79,9 @@ export function takeoverOf(
       quota: keeper.earlierQuota?.(cluster),
       keepsStandby:
         ownJob !== undefined && (ownJob.hasWorker ? names.has(ownJob.name) : cluster === runName),
-      isRefusalFinal: isProven && ours.size === 0 && found.length === 0,
+      isRefusalFinal: canSubmitFromJob && ours.size === 0 && found.length === 0,
       endedCalls: keeper.endedCalls(),
-      spent: over.reduce<DetachedOptions["spent"]>(laterMark, null),
+      lastUsedRound: endedJobMarks.reduce<DetachedOptions["lastUsedRound"]>(laterMark, null),
       lastEnd: lastEndOf(ours, statuses ?? []),
     },
   };

@@ -42,8 +42,8 @@ export class BatchRunJobs implements RunJobs {
     this.#run = run;
   }
 
-  async submitCandidate(wish: CandidateJob): Promise<string> {
-    const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = wish;
+  async submitCandidate(candidate: CandidateJob): Promise<string> {
+    const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = candidate;
     const { jobOf } = await import("../start-parts.js");
     const queue = partition === "auto" ? undefined : partition;
     const own = { in: "job", jobName: "acme-coordinator", memory } as const;

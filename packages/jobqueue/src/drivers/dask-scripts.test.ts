@@ -118,8 +118,8 @@ describe.each(Object.entries(examples))("%s", (_, { system, settings, script }) 
 
   it("has every line that dask's has", () => {
     const missing = script.filter((line) => line !== "" && !lines.includes(line));
-    const isSaid = settings.includes("walltime:");
-    const known = [...theirs, clock.theirs, ...(isSaid ? [] : [defaultWalltime])];
+    const isSpecified = settings.includes("walltime:");
+    const known = [...theirs, clock.theirs, ...(isSpecified ? [] : [defaultWalltime])];
     if (system === "moab") known.push(/^#PBS -l select=/);
     expect(missing.filter((line) => !isNamed(line, known))).toEqual([]);
   });

@@ -19,17 +19,17 @@ export interface Meeting {
 export async function awaitScheduler({ path, run, timeoutMs }: Meeting): Promise<Contact> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
-    const found = lookAt(path, run);
+    const found = tryReadContact(path, run);
     if (typeof found !== "string") return found;
     if (performance.now() >= endMs) {
       throw new RunnerTimeoutError(`No scheduler within ${timeoutMs / 1000} s: ${found}`);
     }
-    await sleep(runnerDefaults.lookMs);
+    await sleep(runnerDefaults.pollMs);
   }
 }
 
 /** Returns the contact, or a string that explains why the file cannot be used. */
-function lookAt(path: string, run: RunIdentity): Contact | string {
+function tryReadContact(path: string, run: RunIdentity): Contact | string {
   const remedy = "All processes must see its folder: give another one by schedulerFile";
   if (!existsNow(path)) return `there is no ${path}. ${remedy}`;
   try {

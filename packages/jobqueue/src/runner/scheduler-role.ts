@@ -23,7 +23,7 @@ export interface SchedulerRole {
   /** Whether the runner has a client process, whose end shuts the cluster down. */
   readonly hasClient: boolean;
   readonly signal: AbortSignal;
-  readonly say: (text: string) => void;
+  readonly print: (text: string) => void;
 }
 
 /** @returns the exit code */
@@ -73,7 +73,7 @@ async function untilOver(
   role: SchedulerRole,
   security: Security,
 ): Promise<number> {
-  const { signal, hasClient, say, options, world } = role;
+  const { signal, hasClient, print, options, world } = role;
   const asked = new Promise<"asked">((resolve) => {
     signal.addEventListener("abort", () => resolve("asked"), { once: true });
     if (signal.aborted) resolve("asked");
@@ -86,7 +86,7 @@ async function untilOver(
     if (end === "asked") return hasClient ? 143 : 0;
     if (end === "over") return 0;
     if (end !== "client gone") return end.error === undefined ? 0 : 1;
-    say("the client process has exited: shutting down");
+    print("the client process has exited: shutting down");
     return 1;
   } finally {
     watch.stop();

@@ -18,7 +18,7 @@ import {
   readWorld,
   runnerDefaults,
 } from "./world.js";
-import { sayWord } from "./world-watch.js";
+import { sendClientStatus } from "./world-watch.js";
 
 /** The function that {@link SLURMRunner.run} calls once, in the client process. */
 export type RunnerMain<T> = (client: Client, world: RunnerWorld) => T | Promise<T>;
@@ -87,13 +87,13 @@ class Run {
     const { address, security } = accessByFile(this.#path);
     const client = await Client.connect(address, { security });
     try {
-      await sayWord("begun", address, security);
+      await sendClientStatus("begun", address, security);
       setCurrentClient(client);
       return await main(client, this.#world);
     } finally {
       // Report completion before disconnecting, which would otherwise look like a crash. Ignore the error
       // if the scheduler has already exited.
-      await sayWord("over", address, security).catch(() => {});
+      await sendClientStatus("over", address, security).catch(() => {});
       await client.close();
     }
   }
@@ -111,10 +111,10 @@ class Run {
       const { beScheduler } = await import("./scheduler-role.js");
       const { signal } = leave;
       const fixed = { world: this.#world, options: this.#options, path: this.#path };
-      return await beScheduler({ ...fixed, hasClient, signal, say: (text) => this.#say(text) });
+      return await beScheduler({ ...fixed, hasClient, signal, print: (text) => this.#print(text) });
     } catch (error) {
       if (!isAcmeError(error)) throw error;
-      this.#say(error.message);
+      this.#print(error.message);
       return 1;
     }
   }
@@ -124,7 +124,7 @@ class Run {
     return awaitScheduler({ path: this.#path, run: identityOf(this.#world), timeoutMs });
   }
 
-  #say(text: string): void {
+  #print(text: string): void {
     standardError.write(`SLURMRunner: ${this.#world.role} ${this.#world.rank}: ${text}\n`);
   }
 }

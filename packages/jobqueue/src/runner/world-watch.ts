@@ -11,7 +11,7 @@ const wordKey = "acme-runner";
 export type ClientWord = "begun" | "over";
 
 /** @throws RpcError, ConnectError */
-export async function sayWord(
+export async function sendClientStatus(
   word: ClientWord,
   address: string,
   security: Security | undefined,
@@ -63,7 +63,7 @@ export class WorldWatch {
     // A late worker would otherwise keep waiting for the scheduler until its own timeout.
     while (this.#mostWorkers < this.#options.nWorkers && performance.now() < this.#lateMs) {
       if (this.#stopped.signal.aborted) break;
-      await this.#look();
+      await this.#poll();
     }
     return end;
   }
@@ -72,7 +72,7 @@ export class WorldWatch {
     let seenMs = performance.now();
     let graceMs = this.#options.timeoutMs;
     while (performance.now() - seenMs < graceMs && !this.#stopped.signal.aborted) {
-      const { clients, word } = await this.#look();
+      const { clients, word } = await this.#poll();
       if (word === "over") return "over";
       if (word === "begun") graceMs = runnerDefaults.clientGoneMs;
       if (clients > 0) seenMs = performance.now();
@@ -80,7 +80,7 @@ export class WorldWatch {
     return "client gone";
   }
 
-  async #look(): Promise<Sight> {
+  async #poll(): Promise<Sight> {
     const { signal } = this.#stopped;
     await sleep(runnerDefaults.watchMs, undefined, { signal, ref: false }).catch(() => {});
     if (signal.aborted) return { clients: 0, workers: 0, word: null };

@@ -111,7 +111,7 @@ export const runnerDefaults = Object.freeze({
   schedulerFile: "scheduler-{job_id}.{step_id}.json",
   timeoutMs: 120_000,
   /** Interval between checks for the scheduler file. */
-  lookMs: 200,
+  pollMs: 200,
   /** Interval at which the scheduler process checks which clients and workers are connected. */
   watchMs: 500,
   /** How long to wait after the scheduler has dropped the client, which it does only after its own delay. */

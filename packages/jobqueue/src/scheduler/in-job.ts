@@ -100,10 +100,10 @@ async function untilThere(parts: SchedulerJobParts, ref: JobRef): Promise<Schedu
   let status: JobStatus | null = null;
   let runsSinceMs = Number.POSITIVE_INFINITY;
   const unknownMs = performance.now() + shellLimits.schedulerUnknownMs;
-  for (let looks = 0; ; looks++) {
+  for (let polls = 0; ; polls++) {
     const watch = await trusted(contactIn(directory), ref, status, security);
     if (watch !== null) return watch;
-    if (looks % shellLimits.schedulerPollLooks === shellLimits.schedulerFirstPoll) {
+    if (polls % shellLimits.schedulerChecksPerPoll === shellLimits.schedulerFirstPoll) {
       const now: JobStatus | "silent" | null = await poll.askOne(ref);
       // Many systems forget a job as soon as it ends, but may also be slow to list a new one.
       if (now === null && (status !== null || performance.now() >= unknownMs)) {
@@ -135,9 +135,9 @@ async function refuseHopeless(parts: SchedulerJobParts, ref: JobRef, status: Job
 
 async function failed({ driver, job }: SchedulerJobParts, ref: JobRef, why: string) {
   const tail = await readTail(driver.logFile(job, ref), shellLimits.tailBytes);
-  const said = tail === "" ? "" : `\n${tail}`;
+  const output = tail === "" ? "" : `\n${tail}`;
   return new SchedulerJobError(
-    `The scheduler did not start in job ${slotName(ref)}: ${why}${said}`,
+    `The scheduler did not start in job ${slotName(ref)}: ${why}${output}`,
   );
 }
 

@@ -107,14 +107,16 @@ export class SchedulerOfJobs implements HeldScheduler {
     while (this.next !== null) {
       try {
         const leftMs = await this.#msUntilNext();
-        const pauseMs = Math.min(leftMs ?? lookAgainMs, lookAgainMs);
+        const pauseMs = Math.min(leftMs ?? recheckMs, recheckMs);
         if (pauseMs > 0) await sleep(pauseMs, undefined, { signal, ref: false });
         else await this.#succeed(this.next);
       } catch (error) {
         if (signal.aborted) return;
         if (!isAcmeError(error)) throw error;
         // Retry, which is harmless while the old scheduler is running.
-        await sleep(shellLimits.schedulerLookMs, undefined, { signal, ref: false }).catch(() => {});
+        await sleep(shellLimits.schedulerCheckMs, undefined, { signal, ref: false }).catch(
+          () => {},
+        );
       }
     }
   }
@@ -162,4 +164,4 @@ const leadMsOf = (totalMs: number): number =>
   Math.max(Math.min(reconcileLimits.replaceLeadMs, totalMs / 2), totalMs / 4);
 
 /** Recheck at least this often: the queue may report a limit late, and timers cannot wait for months. */
-const lookAgainMs = 3_600_000;
+const recheckMs = 3_600_000;

@@ -34,7 +34,7 @@ export class SchedulerWatch {
 
   /** Asks the scheduler to shut down with its workers. Ignores errors, since the caller checks the queue. */
   async terminate(): Promise<void> {
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
+    const options = { timeoutMs: shellLimits.workerPollTimeoutMs };
     await this.#pool.call(this.#address, { op: "terminate" }, options).catch(() => {});
   }
 
@@ -45,10 +45,10 @@ export class SchedulerWatch {
 
   async #watch(whyOver: () => Promise<string | null>): Promise<void> {
     const { signal } = this.#stopped;
-    const { schedulerLookMs, schedulerLostMs } = shellLimits;
+    const { schedulerCheckMs, schedulerLostMs } = shellLimits;
     let answeredMs = performance.now();
     while (!signal.aborted) {
-      await sleep(schedulerLookMs, undefined, { signal, ref: false }).catch(() => {});
+      await sleep(schedulerCheckMs, undefined, { signal, ref: false }).catch(() => {});
       const problem = signal.aborted ? null : await this.#problem();
       if (problem === null) {
         answeredMs = performance.now();
@@ -64,7 +64,7 @@ export class SchedulerWatch {
 
   async #problem(): Promise<string | null> {
     const request = { op: "identity", n_workers: 0 };
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
+    const options = { timeoutMs: shellLimits.workerPollTimeoutMs };
     try {
       await this.#pool.call(this.#address, request, options);
       return null;

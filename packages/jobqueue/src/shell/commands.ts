@@ -92,9 +92,9 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   if (!result.failed || isForgiven(stderr, forgives) || isForgiven(complaint, forgives)) {
     return command.answersOnStderr ? stderr : stdout;
   }
-  const said = stderr.trim() || stdout.trim().slice(0, 1_000);
+  const output = stderr.trim() || stdout.trim().slice(0, 1_000);
   const how = exitCode === null ? "it was ended" : `exit code ${exitCode}`;
-  let why = said === "" ? how : `${how}: ${said}`;
+  let why = output === "" ? how : `${how}: ${output}`;
   if (code === "ENOENT") why = "there is no such command on this machine";
   if (timedOut) why = `no answer within ${timeout / 1000} s`;
   // SIGHUP is transient: under nohup, closing the terminal kills the running command but not this process.
@@ -112,7 +112,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     stderr,
     transient,
     isMissing: code === "ENOENT",
-    timedOut: timedOut || /timed out/i.test(said),
+    timedOut: timedOut || /timed out/i.test(output),
     why,
   });
 }

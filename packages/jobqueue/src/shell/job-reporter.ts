@@ -5,7 +5,7 @@ import type { JobReport } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 import type { WorkerFeed } from "./worker-feed.js";
 
-interface ToldJobs {
+interface ReportedJobs {
   /** Name of the cluster. */
   readonly cluster: string;
   /** The name that all the cluster's jobs have in the batch system. */
@@ -15,42 +15,42 @@ interface ToldJobs {
 }
 
 export class JobReporter {
-  readonly #feed: Pick<WorkerFeed, "tellJobs">;
-  readonly #about: ToldJobs;
+  readonly #feed: Pick<WorkerFeed, "reportJobs">;
+  readonly #about: ReportedJobs;
   #timer: NodeJS.Timeout | undefined;
-  #said = "";
+  #lastReport = "";
 
-  constructor(feed: Pick<WorkerFeed, "tellJobs">, about: ToldJobs) {
+  constructor(feed: Pick<WorkerFeed, "reportJobs">, about: ReportedJobs) {
     this.#feed = feed;
     this.#about = about;
   }
 
   /** Schedules a check for changes. */
-  look(): void {
+  scheduleCheck(): void {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
-      this.#tell();
+      this.#report();
     }, shellLimits.jobReportMs).unref();
   }
 
   /** Sends the final report immediately. */
   end(): void {
     clearTimeout(this.#timer);
-    this.#tell();
+    this.#report();
   }
 
-  #tell(): void {
+  #report(): void {
     const { cluster, jobName, jobs } = this.#about;
     const { now, past } = jobs();
     const { jobsPerReport, pastJobsPerReport } = shellLimits;
     const last = past.slice(-pastJobsPerReport).toReversed();
-    const told = [...now.slice(0, jobsPerReport - last.length), ...last].flatMap((report) =>
+    const reports = [...now.slice(0, jobsPerReport - last.length), ...last].flatMap((report) =>
       statusOf(report, cluster, jobName),
     );
-    const text = JSON.stringify(told);
-    if (text === this.#said) return;
-    this.#said = text;
-    void this.#feed.tellJobs(cluster, told);
+    const text = JSON.stringify(reports);
+    if (text === this.#lastReport) return;
+    this.#lastReport = text;
+    void this.#feed.reportJobs(cluster, reports);
   }
 }
 

@@ -22,10 +22,10 @@ export const shellLimits = Object.freeze({
   /** Maximum output of a command. It must fit the whole queue of a large site as JSON. */
   commandOutputBytes: 256 * 1024 * 1024,
   /** Interval between queries for the scheduler's workers while changes are expected. */
-  lookWaitingMs: 1_000,
+  workerPollWaitingMs: 1_000,
   /** Interval between those queries while all workers are connected. */
-  lookSteadyMs: 3_000,
-  lookTimeoutMs: 10_000,
+  workerPollSteadyMs: 3_000,
+  workerPollTimeoutMs: 10_000,
   /** The delay before job changes are sent to the dashboard. The next two fields limit the size of a report. */
   jobReportMs: 1_000,
   jobsPerReport: 1_000,
@@ -33,7 +33,7 @@ export const shellLimits = Object.freeze({
   /** Maximum number of cluster events buffered for a slow reader. */
   eventsWaiting: 10_000,
   /** Interval between health checks of a scheduler in another process. */
-  schedulerLookMs: 5_000,
+  schedulerCheckMs: 5_000,
   /** A scheduler that has not answered for this long is considered lost. */
   schedulerLostMs: 60_000,
   /** Interval between checks for the contact file of a scheduler job. */
@@ -41,7 +41,7 @@ export const shellLimits = Object.freeze({
   /** Number of those checks before the queue is first polled. */
   schedulerFirstPoll: 8,
   /** Number of those checks between later polls. */
-  schedulerPollLooks: 20,
+  schedulerChecksPerPoll: 20,
   /** How long a newly submitted scheduler job may be missing from the queue listing. */
   schedulerUnknownMs: 20_000,
   /** Poll interval while waiting for a scheduler job to leave the queue. */

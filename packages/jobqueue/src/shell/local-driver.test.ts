@@ -12,7 +12,7 @@ const usage = readFileSync(
 );
 
 /** PBS whose qsub is a program of ours. */
-function pbsThatSays(program: string, ...rest: string[]): BatchDriver {
+function pbsWithQsub(program: string, ...rest: string[]): BatchDriver {
   const dialects = pbs.dialects as NonNullable<BatchDriver["dialects"]>;
   return { ...pbs, dialects: { ...dialects, question: { argv: [program, ...rest] } } };
 }
@@ -21,11 +21,11 @@ it.each([
   ["OpenPBS", 'console.log("pbs_version = 23.06.06")', undefined],
   ["SLURM", `console.error(${JSON.stringify(usage)}); process.exit(2)`, 1],
 ])("knows %s", async (_, program, arraySize) => {
-  const driver = await localDriver(pbsThatSays(process.execPath, "-e", program), new Commands());
+  const driver = await localDriver(pbsWithQsub(process.execPath, "-e", program), new Commands());
   expect(driver.arraySize).toBe(arraySize);
 });
 
 it("leaves the driver as it is when the command is missing", async () => {
-  const driver = pbsThatSays("/no/such/qsub");
+  const driver = pbsWithQsub("/no/such/qsub");
   expect(await localDriver(driver, new Commands())).toBe(driver);
 });

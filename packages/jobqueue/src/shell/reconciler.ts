@@ -86,7 +86,7 @@ export class Reconciler {
   readonly #reporter: JobReporter;
   #requests = 0;
   #submitFailure: unknown;
-  #looking: NodeJS.Timeout | undefined;
+  #workerPollTimer: NodeJS.Timeout | undefined;
   #stopped = false;
 
   constructor(options: ReconcilerOptions) {
@@ -143,7 +143,7 @@ export class Reconciler {
   async weigh(jobs: number): Promise<void> {
     if (this.#stopped || jobs >= this.#state.slots.size) return;
     const { feed } = this.#options;
-    const bySlot = await feed.look(true).catch(() => null);
+    const bySlot = await feed.fetchWorkers(true).catch(() => null);
     const { nextTaskMs } = feed;
     if (bySlot !== null) {
       this.#loop.post({ type: "workers", bySlot, isFresh: true, nextTaskMs });
@@ -165,11 +165,11 @@ export class Reconciler {
    * until a later report releases them. So nothing is sent to a scheduler that may outlive this process,
    * since that report might never come.
    */
-  async tellRunning(started?: StartedTasks): Promise<void> {
+  async reportRunning(started?: StartedTasks): Promise<void> {
     const { feed, hostsScheduler } = this.#options;
     if (this.#stopped || !hostsScheduler) return;
-    await feed.tellRunning(view.runningJobs(this.#state, nowMs()), started).catch(() => {
-      setTimeout(() => void this.tellRunning(), shellLimits.lookSteadyMs).unref();
+    await feed.reportRunning(view.runningJobs(this.#state, nowMs()), started).catch(() => {
+      setTimeout(() => void this.reportRunning(), shellLimits.workerPollSteadyMs).unref();
     });
   }
 
@@ -187,7 +187,7 @@ export class Reconciler {
     this.#stopped = true;
     this.#loop.stop();
     this.#reporter.end();
-    clearTimeout(this.#looking);
+    clearTimeout(this.#workerPollTimer);
     for (const { reject } of this.#askers.values()) {
       reject(new ClusterClosedError("The cluster is closed"));
     }
@@ -205,16 +205,17 @@ export class Reconciler {
     }
     for (const { slot, ref } of out.tail) void this.#tail(slot, ref);
     if (out.poll) void this.#askQueue();
-    if (out.wish !== null) void this.#askWish(out.wish);
+    if (out.targetRequestMs !== null) void this.#requestTarget(out.targetRequestMs);
     if (out.whoGoes !== null) void this.#askWhoGoes(out.whoGoes);
-    if (out.forecast !== null) void this.#options.feed.tell(this.#options.tag, out.forecast);
-    if (out.tellRunning) void this.tellRunning();
+    if (out.forecast !== null)
+      void this.#options.feed.reportForecast(this.#options.tag, out.forecast);
+    if (out.reportRunning) void this.reportRunning();
     for (const notification of out.notifications) this.#options.onNotification(notification);
     for (const entry of out.log) this.#options.onLog(entry);
     for (const report of out.changed) this.#options.onChanged(report);
     this.#reply(out.replies);
-    this.#reporter.look();
-    this.#lookSoon();
+    this.#reporter.scheduleCheck();
+    this.#scheduleWorkerPoll();
   }
 
   async #submit(jobs: Submission): Promise<void> {
@@ -295,14 +296,14 @@ export class Reconciler {
     }
   }
 
-  async #askWish(targetDurationMs: number): Promise<void> {
+  async #requestTarget(targetDurationMs: number): Promise<void> {
     const { feed, job } = this.#options;
     const jobs = view.refs(this.#state).map(slotName);
     const python = expectedPython(job);
     const ofPython = { lang: "py", ...(python?.areNamed && { jobs }) };
     const asked = Promise.all([
-      feed.wish(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
-      python === null ? 0 : feed.wish(targetDurationMs, python.threadsPerWorker, ofPython),
+      feed.fetchTarget(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
+      python === null ? 0 : feed.fetchTarget(targetDurationMs, python.threadsPerWorker, ofPython),
     ]);
     // If the scheduler is too busy to answer, keep the current size.
     const [workers, pythonWorkers] = await asked.catch(() => [null, 0] as const);
@@ -333,27 +334,28 @@ export class Reconciler {
   }
 
   /** Schedules the next query for the scheduler's workers, as long as there are any jobs. */
-  #lookSoon(): void {
-    if (this.#looking !== undefined || this.#stopped || this.#state.slots.size === 0) return;
+  #scheduleWorkerPoll(): void {
+    if (this.#workerPollTimer !== undefined || this.#stopped || this.#state.slots.size === 0)
+      return;
     if (this.#state.detached?.coordinates === false) return;
-    const { lookWaitingMs, lookSteadyMs } = shellLimits;
-    const pauseMs = view.isExpecting(this.#state) ? lookWaitingMs : lookSteadyMs;
-    this.#looking = setTimeout(() => void this.#look(), pauseMs).unref();
+    const { workerPollWaitingMs, workerPollSteadyMs } = shellLimits;
+    const pauseMs = view.isExpecting(this.#state) ? workerPollWaitingMs : workerPollSteadyMs;
+    this.#workerPollTimer = setTimeout(() => void this.#pollWorkers(), pauseMs).unref();
   }
 
-  async #look(): Promise<void> {
+  async #pollWorkers(): Promise<void> {
     try {
       const { feed } = this.#options;
       // Only fresh load figures show whether a worker has finished its last tasks.
       const isFresh = view.isAnyFinishing(this.#state);
-      const bySlot = await feed.look(isFresh);
+      const bySlot = await feed.fetchWorkers(isFresh);
       const { nextTaskMs } = feed;
-      this.#looking = undefined;
+      this.#workerPollTimer = undefined;
       this.#loop.post({ type: "workers", bySlot, isFresh, nextTaskMs });
     } catch {
       // The scheduler is busy or closing. The cluster detects its end separately.
-      this.#looking = undefined;
-      this.#lookSoon();
+      this.#workerPollTimer = undefined;
+      this.#scheduleWorkerPoll();
     }
   }
 

@@ -58,26 +58,26 @@ export class Watchdog {
     this.#child.unref();
     (this.#child.stdin as unknown as { unref(): void } | null)?.unref();
     const { submitCommandExtra = [], cancelCommandExtra = [] } = job;
-    this.#tell({ type: "hello", ...duty, submitCommandExtra, cancelCommandExtra });
+    this.#send({ type: "hello", ...duty, submitCommandExtra, cancelCommandExtra });
   }
 
   submitting(): void {
-    this.#tell({ type: "submitting" });
+    this.#send({ type: "submitting" });
   }
 
   submitted(refs: readonly JobRef[]): void {
-    this.#tell({ type: "submitted", refs });
+    this.#send({ type: "submitted", refs });
   }
 
   /** Lets the cluster outlive this process. The watchdog cleans up once the scheduler is gone. */
   detach(cluster: DetachedCluster): void {
-    this.#tell({ type: "detached", ...cluster });
+    this.#send({ type: "detached", ...cluster });
     this.#child.stdin?.end();
   }
 
   /** Tells the watchdog to exit, because all jobs have ended. */
   dismiss(): void {
-    this.#tell({ type: "over" });
+    this.#send({ type: "over" });
     this.#child.stdin?.end();
   }
 
@@ -86,7 +86,7 @@ export class Watchdog {
     this.#child.stdin?.end();
   }
 
-  #tell(line: WatchdogLine): void {
+  #send(line: WatchdogLine): void {
     this.#child.stdin?.write(`${JSON.stringify(line)}\n`);
   }
 }

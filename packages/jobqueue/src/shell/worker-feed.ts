@@ -23,7 +23,7 @@ export class WorkerFeed {
   readonly #address: () => string;
   #version: string | undefined;
   #bySlot: ReadonlyMap<string, readonly WorkerSight[]> = new Map();
-  /** A lower bound on the duration of the waiting tasks, as of the last `look()`. */
+  /** A lower bound on the duration of the waiting tasks, as of the last `fetchWorkers()`. */
   nextTaskMs = 0;
 
   /** @param address - returns the scheduler's current address */
@@ -38,7 +38,7 @@ export class WorkerFeed {
    *
    * @param isFresh - whether to fetch the full list even if its version has not changed
    */
-  async look(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
+  async fetchWorkers(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
     const version = isFresh ? undefined : this.#version;
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
     const reply = (await this.#call(request)) as WireMap;
@@ -52,7 +52,7 @@ export class WorkerFeed {
   }
 
   /** Returns how many workers with `nthreads` threads would finish the current work in `targetDurationMs`. */
-  async wish(targetDurationMs: number, nthreads: number, own: OwnWorkers): Promise<number> {
+  async fetchTarget(targetDurationMs: number, nthreads: number, own: OwnWorkers): Promise<number> {
     const request = {
       op: "adaptive_target",
       target_duration: targetDurationMs / 1000,
@@ -86,26 +86,26 @@ export class WorkerFeed {
     const rest = workers.filter((address) => !retired.has(address));
     if (rest.length === 0) return { staying: [], lost: [] };
     // The reply also omits workers that have disappeared in the meantime.
-    const bySlot = await this.look();
+    const bySlot = await this.fetchWorkers();
     const here = new Set([...bySlot.values()].flatMap((all) => all.map(({ address }) => address)));
     const staying = rest.filter((address) => here.has(address));
     return { staying, lost: rest.filter((address) => !here.has(address)) };
   }
 
   /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask and older schedulers reject it. */
-  async tell(cluster: string, forecast: Forecast): Promise<void> {
+  async reportForecast(cluster: string, forecast: Forecast): Promise<void> {
     const request = { op: "expect_workers", cluster, ...forecast };
     await this.#call(request).catch(() => {});
   }
 
   /** @param started - tasks that one of these jobs started under an earlier scheduler */
-  async tellRunning(jobs: readonly string[], started?: StartedTasks): Promise<void> {
+  async reportRunning(jobs: readonly string[], started?: StartedTasks): Promise<void> {
     const request = { op: "running_jobs", jobs, ...started };
     await this.#call(request);
   }
 
   /** Sends job states for the dashboard, as an event that Dask also accepts. The next report replaces a lost one. */
-  async tellJobs(cluster: string, jobs: readonly JobStatus[]): Promise<void> {
+  async reportJobs(cluster: string, jobs: readonly JobStatus[]): Promise<void> {
     const request = { op: "log_event", topic: "acme-jobs", msg: { cluster, jobs } };
     await this.#call(request).catch(() => {});
   }
@@ -114,7 +114,10 @@ export class WorkerFeed {
     return this.#pool.close();
   }
 
-  #call(request: RpcRequest, timeoutMs: number = shellLimits.lookTimeoutMs): Promise<unknown> {
+  #call(
+    request: RpcRequest,
+    timeoutMs: number = shellLimits.workerPollTimeoutMs,
+  ): Promise<unknown> {
     return this.#pool.call(this.#address(), request, { timeoutMs });
   }
 }

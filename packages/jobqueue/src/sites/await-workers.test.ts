@@ -153,7 +153,7 @@ it("keeps messages separate from the status line", () => {
   const { line, text } = output(true);
   const times = { elapsedMs: 0, timeoutMs: 1_000 };
   line.show({ ready: 0, wanted: 1, ...times, others: "" });
-  line.say("a job failed");
+  line.print("a job failed");
   // In place of whatever somebody else has drawn there meanwhile.
   expect(text().split("\n").slice(1)).toEqual(["\r\u001b[K<setup> a job failed", ""]);
 });

@@ -86,7 +86,7 @@ async function whenLate(
     );
   }
   if (ask === null) {
-    line.say(
+    line.print(
       `only ${ready} of ${counted(wanted, "worker")} so far: continuing, the others join as they start`,
     );
     return "continue";

@@ -36,7 +36,7 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
     const added = coordinatorText(coordinatorMibOf(wish), (options.coordinatorBytes ?? 0) / mib);
     const each = `${sizeText(options)} each${added}`;
     if (asksForNone(wish)) return kind.start({ ...options, nWorkers: undefined });
-    line.say(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
+    line.print(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
     return awaitFirstWorker(await kind.start(options), line, wish);
   },
 }));

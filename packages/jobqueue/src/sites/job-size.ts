@@ -25,7 +25,7 @@ export interface JobSize {
   readonly warnings: readonly string[];
 }
 
-export interface SizeFacts extends PartitionLimits {
+export interface SizingContext extends PartitionLimits {
   /** The partition's nodes if each job gets a whole node, and otherwise empty. */
   readonly wholeNodes: readonly SlurmNode[];
   readonly memFromQos?: boolean | undefined;
@@ -39,7 +39,7 @@ export interface SizeFacts extends PartitionLimits {
   readonly isGuess?: boolean | undefined;
 }
 
-export const whereText = ({ partition, isGuess }: SizeFacts): string =>
+export const whereText = ({ partition, isGuess }: SizingContext): string =>
   isGuess ? "" : ` in ${partition.name}`;
 
 /** Returns what a worker's job asks for whatever its partition. A site may choose the partition by that. */
@@ -51,35 +51,35 @@ export function workerRequest(setup: Setup): JobQueueOptions {
 }
 
 /** @throws JobOptionError */
-export function sizeJobs(setup: Setup, facts: SizeFacts): JobSize {
-  const request = resolveRequest({ ...setup, memFromQos: facts.memFromQos }, facts);
+export function sizeJobs(setup: Setup, context: SizingContext): JobSize {
+  const request = resolveRequest({ ...setup, memFromQos: context.memFromQos }, context);
   const { warnings } = request;
   const { demand, cluster } = setup;
-  if (demand === undefined || facts.wholeNodes.length === 0) {
-    const described = asDescribed(setup, request, facts);
+  if (demand === undefined || context.wholeNodes.length === 0) {
+    const described = asDescribed(setup, request, context);
     return { ...described, warnings: [...warnings, ...described.warnings] };
   }
   // If only a raw directive requests GPUs, we do not know how many calls can share them.
   const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
-  const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, facts);
+  const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, context);
   if (filled !== undefined) return { ...filled, warnings };
   const nWorkers = Math.min(setup.nWorkers, demand.workers ?? siteLimits.nodesUnasked);
   const advice = hidesGpus ? ": give the GPUs per call instead of a job option to fill it" : "";
   return {
-    ...asDescribed({ ...setup, nWorkers }, request, facts),
+    ...asDescribed({ ...setup, nWorkers }, request, context),
     warnings: [...warnings, `each worker takes a whole node${advice}`],
   };
 }
 
-function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
+function asDescribed(setup: Setup, request: JobRequest, context: SizingContext) {
   const { nWorkers, processes, coordinatorMib = 0 } = setup;
   const cores = Math.max(request.cores, processes);
   const directed = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
-  const isOwn = directed === undefined && !facts.skipsMemory;
+  const isOwn = directed === undefined && !context.skipsMemory;
   // Limit a worker to the memory that the directives request, unless the user has set `memPerWorker`.
   const memoryMib = (setup.memPerWorker === "auto" && directed) || request.memoryMib;
   const wanted = isOwn ? coordinatorMib : 0;
-  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, wanted, facts);
+  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, wanted, context);
   // Extra cores that are requested only to get enough memory must not run additional calls.
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
@@ -94,8 +94,8 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
       processes,
       nWorkers,
     },
-    text: `${counted(nWorkers, "worker")}${whereText(facts)}: ${each}`,
-    warnings: requestWarnings(setup, job, facts),
+    text: `${counted(nWorkers, "worker")}${whereText(context)}: ${each}`,
+    warnings: requestWarnings(setup, job, context),
   };
 }
 
@@ -110,15 +110,15 @@ function tasksFor({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions
 }
 
 /** Fills whole nodes with workers of the usual size. Returns undefined if no known node fits a worker. */
-function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: SizeFacts) {
+function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context: SizingContext) {
   const { coordinatorMib = 0, cushionMib } = setup;
   const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
   const cores = setup.isForOneCall ? (setup.coresPerWorker ?? 1) : request.cores;
-  const wishedMib = setup.memPerWorker === "auto" ? null : request.memoryMib;
-  const worker = { cores, gpus, memoryMib: wishedMib ?? siteLimits.leastWorkerMib };
-  const allowed = meeting(facts.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
+  const requestedMib = setup.memPerWorker === "auto" ? null : request.memoryMib;
+  const worker = { cores, gpus, memoryMib: requestedMib ?? siteLimits.leastWorkerMib };
+  const allowed = meeting(context.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
   const nodes = allowed.map((node) => {
-    const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, facts) ?? Infinity);
+    const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, context) ?? Infinity);
     const memoryMib = Math.min(node.memoryMib, limit) - cushionMib - coordinatorMib;
     return { ...node, memoryMib, gpus: Math.min(node.gpus, directedGpus(directives) ?? Infinity) };
   });
@@ -127,21 +127,21 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: 
   const { workers, smallest } = filling;
   // The default memory is per CPU, so scale it by the number of hardware threads per core.
   const usualMib = ((request.memoryMib ?? Infinity) * smallest.cpus) / smallest.cores;
-  const eachMib = wishedMib ?? Math.floor(Math.min(usualMib, smallest.memoryMib / workers));
+  const eachMib = requestedMib ?? Math.floor(Math.min(usualMib, smallest.memoryMib / workers));
   const jobMib = workers * eachMib + coordinatorMib;
   const options = {
     ...memoryOptions(workers * eachMib, jobMib),
     cores: workers * cores,
-    jobCpu: Math.max(workers * cores, forcedCores(jobMib, facts)),
+    jobCpu: Math.max(workers * cores, forcedCores(jobMib, context)),
     allocatedCpus: smallest.cpus,
     ...(gpus > 0 && { gpus: workers * gpus }),
     // One call's OOM must not kill the node's other workers. Releases without `OOMKillStep` reject this
     // option.
-    ...(facts.endsJobsOnOom && { jobExtraDirectives: ["--oom-kill-step=0", ...directives] }),
+    ...(context.endsJobsOnOom && { jobExtraDirectives: ["--oom-kill-step=0", ...directives] }),
     processes: workers,
     nWorkers: filling.nodes * workers,
   };
-  const where = `${counted(filling.nodes, "whole node")}${whereText(facts)}`;
+  const where = `${counted(filling.nodes, "whole node")}${whereText(context)}`;
   const each = `${workerText(cores, eachMib, setup)} each`;
   const kept = coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
   return { options, text: `${where}, with ${counted(workers, "worker")} per node: ${each}${kept}` };

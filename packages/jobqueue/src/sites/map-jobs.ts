@@ -26,10 +26,12 @@ export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): numb
 /** Returns the memory requested per call, or undefined if the user has not specified it. */
 export function callMemoryOf({
   needs,
-  advice,
-}: Pick<ProvideOptions, "needs" | "advice">): CallMemory | undefined {
+  optionStyle,
+}: Pick<ProvideOptions, "needs" | "optionStyle">): CallMemory | undefined {
   const bytes = (needs?.memoryBytes ?? 0) - mapLimits.workerBytes;
-  return bytes > 0 ? { memoryMib: Math.ceil(bytes / mib), spell: spellingFor(advice) } : undefined;
+  return bytes > 0
+    ? { memoryMib: Math.ceil(bytes / mib), spell: spellingFor(optionStyle) }
+    : undefined;
 }
 
 /** Sanitizes a job name for the batch system and for log file names. Returns undefined if nothing remains. */
@@ -60,8 +62,8 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const scheduler = kept && ({ in: "process", kept } as const);
   const jobName = configured.jobName === null ? jobNameFor(system, wish.jobName) : undefined;
   const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  const { isOneOfSeveral: sharesQuota, delayedStart } = wish;
-  return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
+  const { isOneOfSeveral: sharesQuota, startCondition } = wish;
+  return { options: definedOnly({ ...options, sharesQuota, startCondition }), configured };
 }
 
 /**

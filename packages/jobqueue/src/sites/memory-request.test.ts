@@ -1,6 +1,6 @@
 // Requests within the limits of partitions: with and without accounting, defaults and maxima.
 import { describe, expect, it } from "vitest";
-import { type RequestWish, resolveRequest, withCoordinator } from "./memory-request.js";
+import { type MemoryRequestOptions, resolveRequest, withCoordinator } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
 
 const bare: Partition = {
@@ -17,11 +17,11 @@ const bare: Partition = {
 };
 
 function resolve(
-  wish: Partial<RequestWish>,
+  options: Partial<MemoryRequestOptions>,
   partition: Partial<Partition>,
   qosMemoryMib: number | null = null,
 ) {
-  const full = { memPerWorker: "auto", coresPerWorker: null, cushionMib: 100, ...wish };
+  const full = { memPerWorker: "auto", coresPerWorker: null, cushionMib: 100, ...options };
   return resolveRequest(full, { partition: { ...bare, ...partition }, qosMemoryMib });
 }
 

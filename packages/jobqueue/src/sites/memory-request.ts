@@ -23,7 +23,7 @@ export function atMostText(callMib: number, spell: Spelling): string {
   return `${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)} or less`;
 }
 
-export interface RequestWish {
+export interface MemoryRequestOptions {
   /** A size, or `"auto"` to derive it from the partition. */
   readonly memPerWorker: string | number;
   /** If null, the number of cores is derived from the memory. */
@@ -64,27 +64,29 @@ export function memoryPerCoreLimit(limits: PartitionLimits): number | null {
 const leastMemPerCpuMib = 1000;
 
 /** @throws JobOptionError */
-export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobRequest {
-  const wished = parseMemory(wish.memPerWorker);
-  const memoryMib = wished ?? withinAccounting(shareOf(wish, limits), limits);
+export function resolveRequest(options: MemoryRequestOptions, limits: PartitionLimits): JobRequest {
+  const requested = parseMemory(options.memPerWorker);
+  const memoryMib = requested ?? withinAccounting(shareOf(options, limits), limits);
   const forced =
-    wish.isForOneCall && wished !== null ? forcedCores(wished + wish.cushionMib, limits) : 1;
-  const cores = Math.max(forced, wish.coresPerWorker ?? coresFor(memoryMib, limits));
+    options.isForOneCall && requested !== null
+      ? forcedCores(requested + options.cushionMib, limits)
+      : 1;
+  const cores = Math.max(forced, options.coresPerWorker ?? coresFor(memoryMib, limits));
   const limit = limitFor(cores, limits);
-  const most = limit === null ? null : Math.max(1, limit - wish.cushionMib);
+  const most = limit === null ? null : Math.max(1, limit - options.cushionMib);
   if (memoryMib === null || most === null || memoryMib <= most) {
     return { memoryMib, cores, warnings: [] };
   }
   const where = `partition ${limits.partition.name}`;
-  if (wish.isForOneCall && wished !== null) {
+  if (options.isForOneCall && requested !== null) {
     const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
-    const { call } = wish;
+    const { call } = options;
     const mostForCall = most - memoryMib + (call?.memoryMib ?? 0);
     const less = call && mostForCall > 0 ? ` (${atMostText(mostForCall, call.spell)} fits)` : "";
     throw new JobOptionError("partition", `${why}: ask for less, or name another partition${less}`);
   }
   const warning = `${where} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
-  return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
+  return { memoryMib: most, cores, warnings: requested === null ? [] : [warning] };
 }
 
 /**
@@ -139,12 +141,15 @@ export function limitFor(cores: number, limits: PartitionLimits): number | null 
 
 // Returns a worker's default memory. Per-node and per-job limits are too large for that, unless
 // `memFromQos` is set.
-function shareOf(wish: RequestWish, { partition, qosMemoryMib }: PartitionLimits): number | null {
-  const cores = wish.coresPerWorker ?? 1;
+function shareOf(
+  options: MemoryRequestOptions,
+  { partition, qosMemoryMib }: PartitionLimits,
+): number | null {
+  const cores = options.coresPerWorker ?? 1;
   const perCore = partition.maxMemPerCpuMib ?? perCoreMib(partition);
-  const ofSite = wish.memFromQos ? qosMemoryMib : null;
+  const ofSite = options.memFromQos ? qosMemoryMib : null;
   const share = ofSite ?? (perCore === null ? null : Math.floor(perCore * cores));
-  return share === null ? null : Math.max(1, share - wish.cushionMib);
+  return share === null ? null : Math.max(1, share - options.cushionMib);
 }
 
 /** Caps the default memory at the accounting limit, so that a default never gets a job rejected. */

@@ -21,7 +21,7 @@ export interface Placement {
   readonly warning?: string;
 }
 
-export interface PlaceFacts {
+export interface PlacementContext {
   /** The partitions that `sinfo` shows. */
   readonly partitions: readonly Partition[];
   /** Lists the hidden partitions too. */
@@ -33,8 +33,12 @@ export interface PlaceFacts {
 }
 
 /** @throws JobOptionError if the named partition is not available, or none is suitable */
-export async function placeJobs(setup: Setup, site: Site, facts: PlaceFacts): Promise<Placement> {
-  const { partitions } = facts;
+export async function placeJobs(
+  setup: Setup,
+  site: Site,
+  context: PlacementContext,
+): Promise<Placement> {
+  const { partitions } = context;
   const excluded = site.excludedPartitions ?? plainSite.excludedPartitions;
   const choose = (wanted: string) =>
     choosePartition(partitions, {
@@ -49,18 +53,20 @@ export async function placeJobs(setup: Setup, site: Site, facts: PlaceFacts): Pr
 
   const find = async (list: string | null | undefined) => {
     const isListed = ({ name }: Partition) => list?.split(",").includes(name);
-    return list ? (partitions.find(isListed) ?? (await facts.listAll()).find(isListed)) : undefined;
+    return list
+      ? (partitions.find(isListed) ?? (await context.listAll()).find(isListed))
+      : undefined;
   };
   const usual = partitions.find(({ isDefault }) => isDefault);
   const fallback = () => choose(usual?.name ?? "auto");
   const directed = lastValue(setup.cluster.jobExtraDirectives ?? [], ["--partition", "-p"]);
-  const given = directed ?? setup.cluster.queue ?? facts.configured;
+  const given = directed ?? setup.cluster.queue ?? context.configured;
   const ofUser = await find(given);
   // One configuration file may serve several clusters.
   if (given !== null && directed === undefined && ofUser === undefined)
     return { ...named(fallback()), warning: `the configured queue ${given} does not exist here` };
 
-  const answer = await facts.test();
+  const answer = await context.test();
   const reported = await find(answer.partition);
   if (reported !== undefined) {
     const isExcluded = given === null && excluded.includes(reported.name);

@@ -2,7 +2,7 @@
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { expect, it } from "vitest";
 import { type Charge, parseAccountingLimits } from "./accounting-limits.js";
-import { type SizeFacts, sizeJobs } from "./job-size.js";
+import { type SizingContext, sizeJobs } from "./job-size.js";
 import { callMemoryOf } from "./map-jobs.js";
 import { type Partition, parsePartitions } from "./partitions.js";
 import { readSetup } from "./setup-options.js";
@@ -11,16 +11,16 @@ import { setupFor } from "./slurm-provider.js";
 
 const call = (mib: number, cpus = 1): ProvideOptions => ({
   needs: { cpus, memoryBytes: mib * 2 ** 20 + mapLimits.workerBytes },
-  advice: "shell",
+  optionStyle: "shell",
 });
 
 /** As a detached run, whose jobs have room for a coordinator. */
-function sized(wish: ProvideOptions, fields: string, facts: Partial<SizeFacts> = {}) {
+function sized(wish: ProvideOptions, fields: string, context: Partial<SizingContext> = {}) {
   const [partition] = parsePartitions(`PartitionName=p ${fields}`, "p|up|8|16000") as [Partition];
   const setup = { ...readSetup(setupFor(wish), plainSite), coordinatorMib: 300 };
   const { options, warnings } = sizeJobs(
     { ...setup, isForOneCall: wish.needs !== undefined, call: callMemoryOf(wish) },
-    { partition, qosMemoryMib: null, wholeNodes: [], skipsMemory: false, ...facts },
+    { partition, qosMemoryMib: null, wholeNodes: [], skipsMemory: false, ...context },
   );
   return { cores: options.jobCpu ?? options.cores, memory: options.jobMemory, warnings };
 }
@@ -66,18 +66,20 @@ it("names the largest request that takes no further core", () => {
 });
 
 it("does so for the limit of the whole cluster, to which SLURM itself adds the core", () => {
-  const facts = { clusterMemPerCpuMib: 2000 };
-  expect(sized(call(2000), "", facts).warnings[0]).toMatch(/2 cores instead of 1.*1800MiB or less/);
-  expect(sized(call(1800), "", facts)).toEqual({ cores: 1, memory: "2000M", warnings: [] });
-  expect(sized(call(2000), "MaxMemPerNode=9000", facts).warnings).toEqual([]);
+  const context = { clusterMemPerCpuMib: 2000 };
+  expect(sized(call(2000), "", context).warnings[0]).toMatch(
+    /2 cores instead of 1.*1800MiB or less/,
+  );
+  expect(sized(call(1800), "", context)).toEqual({ cores: 1, memory: "2000M", warnings: [] });
+  expect(sized(call(2000), "MaxMemPerNode=9000", context).warnings).toEqual([]);
 });
 
 it("stays within a memory limit of the accounting, or names the largest request that does", () => {
-  const facts = { accounting: limitsFor({ qos: "mem1g" }) };
+  const context = { accounting: limitsFor({ qos: "mem1g" }) };
   const fitting = { cores: 1, memory: "1024M", warnings: [] };
-  expect(sized(call(824), "", facts)).toEqual(fitting);
-  expect(sized({}, "MaxMemPerCPU=2000", facts)).toEqual(fitting);
-  expect(sized(call(1024), "", facts).warnings).toEqual([
+  expect(sized(call(824), "", context)).toEqual(fitting);
+  expect(sized({}, "MaxMemPerCPU=2000", context)).toEqual(fitting);
+  expect(sized(call(1024), "", context).warnings).toEqual([
     expect.stringMatching(/mem1g allows 1024 MiB per job.*--mem-per-call 824MiB or less fits/),
   ]);
 });
@@ -87,9 +89,9 @@ it("names the largest request that fits a node", () => {
 });
 
 it("says that a job above a limit per user never starts", () => {
-  const facts = { accounting: limitsFor({ qos: "cpu2" }) };
-  expect(sized(call(100, 2), "", facts).warnings).toEqual([]);
-  expect(sized(call(100, 4), "", facts).warnings).toEqual([
+  const context = { accounting: limitsFor({ qos: "cpu2" }) };
+  expect(sized(call(100, 2), "", context).warnings).toEqual([]);
+  expect(sized(call(100, 4), "", context).warnings).toEqual([
     expect.stringMatching(/needs 4 cores.*cpu2 allows 2 cores per user: no job can start/),
   ]);
 });

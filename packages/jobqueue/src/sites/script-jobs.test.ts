@@ -26,8 +26,8 @@ it.each([
     account: undefined,
     qos: undefined,
   };
-  const facts = { partition: partitions[0]!, accounting: parseAccountingLimits(output, charge) };
-  expect((await sized({ walltime, jobExtra, facts })).text).toContain(expected);
+  const context = { partition: partitions[0]!, accounting: parseAccountingLimits(output, charge) };
+  expect((await sized({ walltime, jobExtra, context })).text).toContain(expected);
 });
 
 interface Case {
@@ -36,20 +36,20 @@ interface Case {
   /** `--mem`, or else `--mem-per-cpu`, in MiB. */
   readonly mem?: number;
   readonly perCpu?: number;
-  readonly facts?: Partial<Parameters<typeof fitScriptJobs>[0]["facts"]>;
+  readonly context?: Partial<Parameters<typeof fitScriptJobs>[0]["context"]>;
   readonly test?: SubmissionTest;
 }
 
 /** Sizes a job of one CPU in 16GBS, which has 1000 MiB per CPU by default. */
-function sized({ walltime, jobExtra, mem, perCpu, facts, test }: Case) {
+function sized({ walltime, jobExtra, mem, perCpu, context, test }: Case) {
   const memoryMib = mem ?? perCpu;
   const call = memoryMib === undefined ? undefined : { memoryMib, spell: spellingFor("shell") };
   const jobs = {
     setup: { ...readSetup({ walltime, jobExtra }, plainSite), call },
     shape: { cpusPerNode: 1, hasMemoryPerCpu: mem === undefined, isJobPerCall: false },
-    facts: {
+    context: {
       ...{ partitions, partition: partitions[1]!, qosMemoryMib: null, wholeNodes: [] },
-      ...{ skipsMemory: false, prologue: [], skip: [], ...facts },
+      ...{ skipsMemory: false, prologue: [], skip: [], ...context },
     },
   };
   return fitScriptJobs(jobs, test ?? (async () => ({})));
@@ -61,11 +61,11 @@ const gpu = "--gres=gpu:1";
 
 it.each<[Case, string[]]>([
   [{}, ["--mem-per-cpu=1200M"]],
-  [{ facts: whole }, []],
-  [{ facts: whole, perCpu: 950 }, ["--mem-per-cpu=950M"]],
-  [{ facts: whole, mem: 2_900 }, ["--mem=3000M"]],
+  [{ context: whole }, []],
+  [{ context: whole, perCpu: 950 }, ["--mem-per-cpu=950M"]],
+  [{ context: whole, mem: 2_900 }, ["--mem=3000M"]],
   [{ jobExtra: [gpu] }, ["--mem-per-cpu=1200M"]],
-  [{ jobExtra: [gpu], facts: { hasGpuDefaults: true } }, []],
+  [{ jobExtra: [gpu], context: { hasGpuDefaults: true } }, []],
   [{ jobExtra: [gpu, "--cpus-per-gpu=2"], perCpu: 950 }, ["--mem-per-cpu=950M"]],
   [{ jobExtra: [gpu, "--cpus-per-gpu=2"], mem: 950 }, ["--mem=1150M"]],
   [{ jobExtra: [gpu, "--mem-per-gpu=1G"] }, []],
@@ -88,10 +88,10 @@ it.each<[string, RegExp, string]>([
 });
 
 it("keeps the worker alive under OOMKillStep, unless the script decides", async () => {
-  const facts = { endsJobsOnOom: true };
-  const { options } = await sized({ facts });
+  const context = { endsJobsOnOom: true };
+  const { options } = await sized({ context });
   expect(options.jobExtraDirectives).toContain("--oom-kill-step=0");
   expect(options.jobScriptPrologue).toContain("export SLURM_OOM_KILL_STEP=1");
-  const own = await sized({ facts, jobExtra: ["--oom-kill-step=0"] });
+  const own = await sized({ context, jobExtra: ["--oom-kill-step=0"] });
   expect(`${own.options.jobScriptPrologue}`).not.toContain("OOM");
 });

@@ -8,7 +8,7 @@ import { exportScriptJob, exportScriptThreads } from "@acme/runtime/values";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedGpus, lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
-import { type JobSize, type SizeFacts, whereText } from "./job-size.js";
+import { type JobSize, type SizingContext, whereText } from "./job-size.js";
 import { siteLimits } from "./limits.js";
 import { mib, withCoordinator } from "./memory-request.js";
 import { type Partition, parseTimeLimit } from "./partitions.js";
@@ -17,7 +17,7 @@ import type { SubmissionTest, TestAnswer } from "./test-submission.js";
 
 type Shape = NonNullable<ProvideOptions["script"]>;
 
-interface ScriptFacts extends SizeFacts {
+interface ScriptContext extends SizingContext {
   readonly partitions: readonly Partition[];
   /** From the configuration. */
   readonly prologue: readonly string[];
@@ -27,7 +27,7 @@ interface ScriptFacts extends SizeFacts {
 interface ScriptJobs {
   readonly setup: Setup;
   readonly shape: Shape;
-  readonly facts: ScriptFacts;
+  readonly context: ScriptContext;
 }
 
 /** What acme may add to the script's own request. */
@@ -90,17 +90,17 @@ export async function fitScriptJobs(
   return plain;
 }
 
-function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): JobSize {
+function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): JobSize {
   const { nWorkers, cluster } = setup;
-  const { callLimitMs, jobLimitMs: longestMs } = timesOf(setup, shape, facts);
+  const { callLimitMs, jobLimitMs: longestMs } = timesOf(setup, shape, context);
   const jobLimitMs = extras.time ? longestMs : callLimitMs;
-  const asked = scriptRequest(setup, shape, facts.skip);
-  const memory = extras.memory ? addedMemory(setup, shape, facts) : undefined;
+  const asked = scriptRequest(setup, shape, context.skip);
+  const memory = extras.memory ? addedMemory(setup, shape, context) : undefined;
   const own = cluster.jobExtraDirectives ?? [];
   const ofMemory = memory ? [memory.directive] : asked.jobExtraDirectives.slice(own.length);
   // One call's OOM must not kill the worker, and a coordinator beside it. Releases without `OOMKillStep`
   // reject this option.
-  const guardsOom = facts.endsJobsOnOom && !own.some((line) => line.includes("--oom-kill-step"));
+  const guardsOom = context.endsJobsOnOom && !own.some((line) => line.includes("--oom-kill-step"));
   const options = {
     ...{ ...asked, nWorkers },
     ...(jobLimitMs > callLimitMs && { walltime: jobLimitMs / 1_000 }),
@@ -110,7 +110,7 @@ function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): Jo
       ...(memory ? [memory.prologue] : []),
       // `srun` would inherit the 0, and the other tasks of a step would wait for the killed one.
       ...(guardsOom ? ["export SLURM_OOM_KILL_STEP=1"] : []),
-      ...[cluster.jobScriptPrologue ?? facts.prologue].flat(),
+      ...[cluster.jobScriptPrologue ?? context.prologue].flat(),
       exportScriptThreads,
     ],
   };
@@ -121,7 +121,7 @@ function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): Jo
   ];
   const lacksTime = isLimited && jobLimitMs === callLimitMs && !shape.isJobPerCall;
   const text =
-    `${counted(nWorkers, "job")}${whereText(facts)}` +
+    `${counted(nWorkers, "job")}${whereText(context)}` +
     (sizes.length > 0 ? ` with ${sizes.join(" ")}` : "") +
     (lacksTime ? "; no more time is allowed there, so calls cannot share jobs" : "");
   return { options, text, warnings: [] };
@@ -130,7 +130,7 @@ function sizeScriptJobs({ setup, shape, facts }: ScriptJobs, extras: Extras): Jo
 function timesOf(
   { cluster }: Setup,
   shape: Shape,
-  { partition, partitions, accounting }: ScriptFacts,
+  { partition, partitions, accounting }: ScriptContext,
 ) {
   // The added time must not exclude a job from any partition of a list.
   const listed = lastValue(cluster.jobExtraDirectives ?? [], ["--partition"])?.split(",") ?? [
@@ -154,20 +154,24 @@ const memoryDirective = (memoryMib: number, { hasMemoryPerCpu, cpusPerNode }: Sh
  * Returns the request that includes memory for acme's processes. Undefined if nothing can be added: if a
  * directive such as `--mem=0` or `--mem-per-gpu` decides, if the site's default is not known, or at a limit.
  */
-function addedMemory(setup: Setup, shape: Shape, facts: SizeFacts) {
+function addedMemory(setup: Setup, shape: Shape, context: SizingContext) {
   const { cpusPerNode } = shape;
   const { call, cluster } = setup;
   const directives = cluster.jobExtraDirectives ?? [];
-  if (facts.skipsMemory || (!call && lastMemoryOption(directives))) return undefined;
+  if (context.skipsMemory || (!call && lastMemoryOption(directives))) return undefined;
   const isPerNode = call !== undefined && !shape.hasMemoryPerCpu;
-  if (!isPerNode && isSizedBySlurm(directives, facts)) return undefined;
-  const { defMemPerCpuMib, defMemPerNodeMib } = facts.partition;
+  if (!isPerNode && isSizedBySlurm(directives, context)) return undefined;
+  const { defMemPerCpuMib, defMemPerNodeMib } = context.partition;
   const memoryMib = call?.memoryMib ?? (defMemPerCpuMib && defMemPerCpuMib * cpusPerNode);
   // The job must still fit the smallest whole node that the script fits.
-  const room = facts.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
+  const room = context.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
   const ownMib = mapLimits.workerBytes / mib + (setup.coordinatorMib ?? 0);
   const wantedMib = Math.min(ownMib, ...room.filter((left) => left >= 0));
-  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores: cpusPerNode }, wantedMib, facts);
+  const { jobMib, addedMib } = withCoordinator(
+    { memoryMib, cores: cpusPerNode },
+    wantedMib,
+    context,
+  );
   if (jobMib === null || addedMib === 0) return undefined;
   const hasMemoryPerCpu = shape.hasMemoryPerCpu && memoryMib !== null;
   const [variable, parts] = hasMemoryPerCpu
@@ -185,11 +189,11 @@ function addedMemory(setup: Setup, shape: Shape, facts: SizeFacts) {
  * Whether SLURM works out a job's CPUs or default memory from its nodes or GPUs. It would multiply an
  * addition per CPU by a number that we do not know, and a memory option would replace `DefMemPerGPU`.
  */
-function isSizedBySlurm(directives: readonly string[], facts: SizeFacts): boolean {
+function isSizedBySlurm(directives: readonly string[], context: SizingContext): boolean {
   const hasGpus = directedGpus(directives) ?? lastValue(directives, ["--gpus-per-socket"]);
   return (
-    facts.wholeNodes.length > 0 ||
+    context.wholeNodes.length > 0 ||
     lastValue(directives, ["--cpus-per-gpu", "--ntasks-per-gpu", "--mincpus"]) !== undefined ||
-    Boolean(hasGpus && facts.hasGpuDefaults)
+    Boolean(hasGpus && context.hasGpuDefaults)
   );
 }

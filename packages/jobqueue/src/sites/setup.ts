@@ -23,7 +23,7 @@ import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../
 import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
-import { type SizeFacts, sizeJobs, workerRequest } from "./job-size.js";
+import { type SizingContext, sizeJobs, workerRequest } from "./job-size.js";
 import {
   accountingLimitsOf,
   clusterSettings,
@@ -47,7 +47,7 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
   const line = new StatusLine(site.name, standardError);
   const existing = site.isForgiving ? await healthyClient() : undefined;
   if (existing !== undefined) {
-    line.say(`using the existing client of ${existing.schedulerAddress}; no cluster was started`);
+    line.print(`using the existing client of ${existing.schedulerAddress}; no cluster was started`);
     return existing;
   }
   const cluster = await startWorkers({ setup, site, line });
@@ -88,7 +88,7 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
   // Print log messages through the status line, so that they do not break into the middle of it.
   const { logLevel = "warn" } = setup.cluster;
   cluster.on("log", ({ level, text }) => {
-    if (loudness.indexOf(level) >= loudness.indexOf(logLevel)) line.say(`${level}: ${text}`);
+    if (loudness.indexOf(level) >= loudness.indexOf(logLevel)) line.print(`${level}: ${text}`);
   });
   try {
     const goesOn = await awaitWorkers(cluster, line, {
@@ -130,7 +130,7 @@ async function withoutSlurm(setup: Setup, site: Site, line: StatusLine): Promise
     const why = "There is no SLURM on this machine: sinfo is not installed";
     throw new JobClusterError((spell) => `${why}; ${withoutBatchSystem(spell)}`);
   }
-  line.say("there is no SLURM on this machine: starting workers here instead");
+  line.print("there is no SLURM on this machine: starting workers here instead");
   return connected(await LocalCluster.start({}), line);
 }
 
@@ -151,16 +151,16 @@ async function startOn(
     test: () => test(asked),
   });
   const place = definedOnly({ queue });
-  const facts = { ...(await sizeFacts(setup, partition, commands)), isGuess };
+  const context = { ...(await sizingContext(setup, partition, commands)), isGuess };
   const { options, text, warnings } = script
     ? await fitScriptJobs(
-        { setup, shape: script, facts: { ...facts, ...configured, partitions } },
+        { setup, shape: script, context: { ...context, ...configured, partitions } },
         (options) => test({ ...options, ...place }),
         answer,
       )
-    : sizeJobs(setup, { ...facts, memFromQos: site.memFromQos });
-  for (const one of [warning ?? [], warnings].flat()) line.say(`warning: ${one}`);
-  if (!setup.asksForNone) line.say(`asking for ${text}`);
+    : sizeJobs(setup, { ...context, memFromQos: site.memFromQos });
+  for (const one of [warning ?? [], warnings].flat()) line.print(`warning: ${one}`);
+  if (!setup.asksForNone) line.print(`asking for ${text}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
@@ -172,11 +172,11 @@ async function startOn(
   });
 }
 
-async function sizeFacts(
+async function sizingContext(
   setup: Setup,
   partition: Partition,
   commands: Commands,
-): Promise<SizeFacts> {
+): Promise<SizingContext> {
   const configured = configuredJob("slurm", loadConfig());
   const { jobExtraDirectives: directives = [], jobDirectivesSkip = configured.skip } =
     setup.cluster;
@@ -208,13 +208,13 @@ async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine)
   const wanted = cluster.nWorkers;
   const of = ready < wanted ? `${ready} of ${wanted} workers` : counted(ready, "worker");
   const rest = ready < wanted ? "; the others join as they start" : "";
-  line.say(`ready: ${of} at ${client.schedulerAddress}${rest}`);
-  if (cluster instanceof SLURMCluster) sayDashboard(cluster, line);
+  line.print(`ready: ${of} at ${client.schedulerAddress}${rest}`);
+  if (cluster instanceof SLURMCluster) printDashboardLink(cluster, line);
   return client;
 }
 
-function sayDashboard({ dashboardLink: link, name }: SLURMCluster, line: StatusLine): void {
+function printDashboardLink({ dashboardLink: link, name }: SLURMCluster, line: StatusLine): void {
   if (link === null) return;
   const dashboard = { link, machine: hostname() };
-  for (const text of dashboardLines(dashboard, name, standardError.isTTY)) line.say(text);
+  for (const text of dashboardLines(dashboard, name, standardError.isTTY)) line.print(text);
 }

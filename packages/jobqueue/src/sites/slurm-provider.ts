@@ -30,12 +30,12 @@ export const slurmProvider: ClusterProvider = {
     const { SLURM_CONF: configuration = "" } = process.env;
     // sinfo would wait a minute for the missing file to appear.
     if (configuration !== "" && !existsSync(configuration)) {
-      sayAway(line, `SLURM_CONF names ${configuration}, which does not exist`);
+      warnControllerDown(line, `SLURM_CONF names ${configuration}, which does not exist`);
       return false;
     }
     const argv = ["sinfo", "--noheader", "--format=%P"];
     // Wait for a busy controller instead of falling back, since this machine may be a login node.
-    const late = setTimeout(() => line.say("waiting for SLURM to answer"), shellLimits.isThereMs);
+    const late = setTimeout(() => line.print("waiting for SLURM to answer"), shellLimits.isThereMs);
     try {
       await new Commands().run({ argv });
       return true;
@@ -52,7 +52,7 @@ export const slurmProvider: ClusterProvider = {
           `give ${spell("local: true", "--local")} to compute on this machine`;
         throw new JobClusterError(text, { cause: error });
       }
-      sayAway(line, why);
+      warnControllerDown(line, why);
       return false;
     } finally {
       clearTimeout(late);
@@ -108,8 +108,8 @@ export function siteOf(host: string): Site {
   return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? plainSite;
 }
 
-const sayAway = (line: StatusLine, why = "") =>
-  line.say(`SLURM's commands are installed, but it does not answer (${why}): using this machine`);
+const warnControllerDown = (line: StatusLine, why = "") =>
+  line.print(`SLURM's commands are installed, but it does not answer (${why}): using this machine`);
 
 const lineFor = (isQuiet: boolean): StatusLine =>
   new StatusLine("acme", isQuiet ? { write: () => true } : standardError);

@@ -55,7 +55,7 @@ export class StatusLine {
   }
 
   /** Prints a permanent line. */
-  say(text: string): void {
+  print(text: string): void {
     this.end();
     // Erase any other progress bar on this line. Its owner will redraw it below.
     const start = this.#stream.isTTY ? "\r\u001b[K" : "";

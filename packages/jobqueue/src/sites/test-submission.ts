@@ -33,8 +33,11 @@ export async function testSubmission(
   const driver = slurm.forSite?.(job) ?? slurm;
   const script = driver.script(job, { tag: "acme-test", workerCommand: "true" });
   try {
-    const said = await commands.run(asTest(driver.submit(script, 1, job)), siteLimits.testAnswerMs);
-    return { partition: /\bJob \d+ to start at .* in partition (\S+)/.exec(said)?.[1] };
+    const output = await commands.run(
+      asTest(driver.submit(script, 1, job)),
+      siteLimits.testAnswerMs,
+    );
+    return { partition: /\bJob \d+ to start at .* in partition (\S+)/.exec(output)?.[1] };
   } catch (failure) {
     if (failure instanceof CommandError) return { failure };
     throw failure;

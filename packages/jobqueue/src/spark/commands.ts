@@ -7,7 +7,7 @@ import type { SparkPackFlags } from "./pack/archive.js";
 const newestRelease = "emr-7.13.0";
 
 const print = (text: string): void => void process.stdout.write(text);
-const tell = (text: string): void => void process.stderr.write(text);
+const printError = (text: string): void => void process.stderr.write(text);
 
 /** The commands' actions. Each loads its code on demand, so that other commands are not slowed down. */
 export const sparkActions = {
@@ -17,11 +17,11 @@ export const sparkActions = {
   },
   async emrRender(flags: EmrFlags) {
     const { emrRender } = await import("./emr/render.js");
-    return emrRender(flags, print, tell);
+    return emrRender(flags, print, printError);
   },
   async sparkPack(archive: string, flags: SparkPackFlags) {
     const { sparkPack } = await import("./pack/archive.js");
-    await sparkPack(archive, flags, tell);
+    await sparkPack(archive, flags, printError);
   },
 };
 

@@ -127,11 +127,11 @@ async function firstAnswer(control: string, ended: Promise<string>, log: string)
   while (end === undefined) {
     const session = await SparkSession.connect(control).catch(() => null);
     if (session !== null) return session;
-    await sleep(sparkLimits.lookMs);
+    await sleep(sparkLimits.connectRetryMs);
   }
   if (end !== "ENOENT") {
-    const said = complaintIn(readFileSync(log, "utf8"));
-    throw new SparkStartError(`spark-submit ended with ${end}: ${said}`, log);
+    const output = complaintIn(readFileSync(log, "utf8"));
+    throw new SparkStartError(`spark-submit ended with ${end}: ${output}`, log);
   }
   const places = "set SPARK_HOME or the option sparkHome to the folder of Spark";
   throw new SparkStartError(

@@ -2,7 +2,7 @@
 
 export const sparkLimits = Object.freeze({
   /** Interval between attempts to connect to the Spark driver. */
-  lookMs: 100,
+  connectRetryMs: 100,
   /** How long a Spark application has to exit before it is killed. */
   stopMs: 8_000,
   /** Maximum number of a program's own modules in an archive. More suggests that the folder is the wrong one. */

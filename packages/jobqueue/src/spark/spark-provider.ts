@@ -19,7 +19,7 @@ export const sparkProvider: ClusterProvider = {
     const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
     const { walltime, account, jobScriptPrologue, gpus } = jobOptionsFor("spark", wish).options;
     if ((walltime ?? account ?? wish.jobOptions) !== undefined) {
-      line.say("warning: walltime, account and job options have no effect on Spark");
+      line.print("warning: walltime, account and job options have no effect on Spark");
     }
     const size = { nWorkers, cores: needs?.cpus, memory: needs?.memoryBytes ?? memPerWorker };
     const cluster = await SparkCluster.start({

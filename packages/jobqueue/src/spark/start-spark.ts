@@ -80,8 +80,8 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
   } catch (error) {
     await application?.close();
     directory.remove();
-    const isLogTold = error instanceof SparkStartError && error.log !== null;
-    if (!isLogTold) cleanUpSync(logs);
+    const mentionsLog = error instanceof SparkStartError && error.log !== null;
+    if (!mentionsLog) cleanUpSync(logs);
     throw error;
   }
 }

@@ -117,7 +117,7 @@ export function step(
     state.calls.clear();
     out.broken = state.broken;
   }
-  out.wakeAtMs = nextLook(state, nowMs);
+  out.wakeAtMs = nextCheckMs(state, nowMs);
 }
 
 function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutbox): void {
@@ -221,7 +221,7 @@ function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): bo
   return true;
 }
 
-function nextLook(state: TeamState, nowMs: number): number {
+function nextCheckMs(state: TeamState, nowMs: number): number {
   if (state.broken !== null) return Number.POSITIVE_INFINITY;
   const busy = state.members.filter(({ call }) => call !== null);
   const times = busy.map(({ heartbeatMs }) => heartbeatMs + state.limits.silentMs);

@@ -101,10 +101,10 @@ export class LaunchedTeam {
     }, ms);
   }
 
-  #hear(word: MemberWord, sayReady: () => void): void {
+  #hear(word: MemberWord, reportReady: () => void): void {
     if ("ready" in word) {
       this.isReady = true;
-      sayReady();
+      reportReady();
     } else {
       this.#isOver = true;
       this.#end.resolve(word.failed);

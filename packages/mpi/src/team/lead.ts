@@ -139,11 +139,11 @@ class TeamLead {
   #hearMember(member: number, message: ToTeam): void {
     if (message.op === "heartbeat") {
       send(this.#members[member], { op: "heartbeat" });
-      const told = message.waiting;
-      const waiting = told && {
-        operation: told.operation,
-        sinceMs: Date.now() - told.for_ms,
-        allowedMs: allowedMs(told.bytes),
+      const reported = message.waiting;
+      const waiting = reported && {
+        operation: reported.operation,
+        sinceMs: Date.now() - reported.for_ms,
+        allowedMs: allowedMs(reported.bytes),
       };
       this.#loop.post({ type: "heartbeat", member, waiting });
     } else if (message.op === "ended") {

@@ -10,7 +10,7 @@ import { die, Member } from "./member.js";
 import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
 
 const options = JSON.parse(process.argv[2] as string) as MemberOptions;
-const say = (word: MemberWord) => process.stdout.write(`${wordMark}${JSON.stringify(word)}\n`);
+const report = (word: MemberWord) => process.stdout.write(`${wordMark}${JSON.stringify(word)}\n`);
 
 async function main(): Promise<void> {
   const launcher = readLauncher(process.env);
@@ -33,7 +33,7 @@ async function main(): Promise<void> {
 }
 
 function fail(message: string): void {
-  say({ failed: message });
+  report({ failed: message });
   setTimeout(die, mpiLimits.heartbeatMs);
 }
 
@@ -49,10 +49,10 @@ async function startFirst(size: number, { address, security }: Access): Promise<
     options,
     onReady: () => {
       clearTimeout(late);
-      say({ ready: true });
+      report({ ready: true });
     },
     onBroken: (reason) => {
-      say({ failed: reason });
+      report({ failed: reason });
       first.leave(mpiLimits.brokenLeaveMs);
       setTimeout(die, mpiLimits.brokenLeaveMs);
     },

@@ -98,15 +98,15 @@ export class Member {
     const message = messageFromTeam.read(map);
     if (message.op === "leave") {
       this.#isLeaving = true;
-      this.#tell({ type: "leave" });
+      this.#sendToThread({ type: "leave" });
       setTimeout(die, mpiLimits.endMs);
-    } else if (message.op === "abort") this.#tell({ type: "abort", call: message.call });
+    } else if (message.op === "abort") this.#sendToThread({ type: "abort", call: message.call });
     else if (message.op === "run") {
       const { call, members, context, template, items } = message;
       const [first, given] = givenAway(template?.frames ?? []);
       const [second, also] = givenAway(items?.frames ?? []);
       const parts = template === undefined ? null : ([first, second] as const);
-      this.#tell({ type: "run", call, members, context, parts }, [...given, ...also]);
+      this.#sendToThread({ type: "run", call, members, context, parts }, [...given, ...also]);
       clearInterval(this.#heartbeat);
       this.#heartbeat = setInterval(() => this.#beat(), mpiLimits.heartbeatMs);
     }
@@ -126,7 +126,7 @@ export class Member {
     process.exit(0);
   }
 
-  #tell(message: ToThread, given: ArrayBuffer[] = []): void {
+  #sendToThread(message: ToThread, given: ArrayBuffer[] = []): void {
     this.#thread.postMessage(message, given);
   }
 

@@ -52,7 +52,7 @@ export async function runOnTeam(
 function contextOf({ key, workerAddress, signal }: RunningTask) {
   const call = callStorage<Call>().getStore();
   const { taskId = 0, seed = 0, attempt = 1, outputDir = null } = call ?? {};
-  const told = {
+  const callContext = {
     task_id: taskId,
     seed,
     attempt,
@@ -60,7 +60,7 @@ function contextOf({ key, workerAddress, signal }: RunningTask) {
     key,
     worker: workerAddress,
   };
-  return { told, signal: call?.signal ?? signal };
+  return { told: callContext, signal: call?.signal ?? signal };
 }
 
 interface Waiter {

@@ -69,26 +69,26 @@ const operations = [
 export class WaitingCell {
   /** Shared by both threads. */
   readonly memory: SharedArrayBuffer;
-  readonly #facts: Float64Array;
+  readonly #fields: Float64Array;
 
   constructor(memory = new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
-    this.#facts = new Float64Array(memory);
+    this.#fields = new Float64Array(memory);
   }
 
   begin(operation: string, bytes: number): void {
-    this.#facts[1] = Date.now();
-    this.#facts[2] = bytes;
-    this.#facts[0] = operations.indexOf(operation) + 1;
+    this.#fields[1] = Date.now();
+    this.#fields[2] = bytes;
+    this.#fields[0] = operations.indexOf(operation) + 1;
   }
 
   end(): void {
-    this.#facts[0] = 0;
+    this.#fields[0] = 0;
   }
 
   /** Returns the current operation, or null if the thread is not blocked in MPI. */
   read(): { operation: string; for_ms: number; bytes: number } | null {
-    const [operation = 0, sinceMs = 0, bytes = 0] = this.#facts;
+    const [operation = 0, sinceMs = 0, bytes = 0] = this.#fields;
     if (operation === 0) return null;
     const name = operations[operation - 1] ?? "MPI";
     return { operation: name, for_ms: Math.max(0, Date.now() - sinceMs), bytes };

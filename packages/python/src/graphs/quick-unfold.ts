@@ -24,7 +24,7 @@ import { readPickle } from "../pickle/read-pickle.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import { programFunction } from "../python-programs.js";
 import { keyOfNode } from "../specs/run-spec.js";
-import type { FoldedGraph } from "./unfold-question.js";
+import type { FoldedGraph } from "./materialize-request.js";
 
 /** PROTO 5 and FRAME, whose length follows. */
 const head = Uint8Array.of(0x80, 5, 0x95);
@@ -60,7 +60,7 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
   try {
     const annotations = annotationsOf(graph.annotations);
     const tree = readPickle(pickle, buffers);
-    const facts = factsOf(tree);
+    const facts = taskInfoOf(tree);
     if (annotations === null || facts === null) return null;
     if (facts.key !== taskKey(keys[0])) return null;
     const { names, mayFail } = importsOf(tree);
@@ -99,14 +99,14 @@ function guarded(key: PickleNode, task: Uint8Array, buffers: readonly Uint8Array
 const startsWith = (bytes: Buffer, at: number, text: Uint8Array): boolean =>
   bytes.subarray(at, at + text.byteLength).equals(text);
 
-interface TaskFacts {
+interface TaskInfo {
   readonly key: TaskKey;
   readonly keyNode: PickleNode;
   readonly dependencies: TaskKey[];
   readonly isProducer: boolean;
 }
 
-function factsOf(expression: PickleNode): TaskFacts | null {
+function taskInfoOf(expression: PickleNode): TaskInfo | null {
   const tasks = expression instanceof PyObject ? expression.args[1] : undefined;
   if (!(tasks instanceof Map) || tasks.size !== 1) return null;
   const [node] = tasks.values();
@@ -125,7 +125,7 @@ function factsOf(expression: PickleNode): TaskFacts | null {
 }
 
 function unfolded(
-  { key, dependencies, isProducer }: TaskFacts,
+  { key, dependencies, isProducer }: TaskInfo,
   spec: Pickled,
   annotations: ReadonlyMap<string, unknown>,
 ): UnfoldedGraph {

@@ -2,7 +2,7 @@
 // the same graph of what is left is tested with a real one.
 import { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
-import { thinGraph } from "./unfold-question.js";
+import { thinGraph } from "./materialize-request.js";
 
 const length = 70_000;
 const long = Buffer.alloc(length, "long");

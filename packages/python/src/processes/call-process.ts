@@ -11,7 +11,7 @@ import {
   type PythonImport,
   type PythonSource,
 } from "../python-programs.js";
-import { type ExceptionFacts, PythonException } from "../values/exceptions.js";
+import { type ExceptionDetails, PythonException } from "../values/exceptions.js";
 import { readPython } from "../values/read-value.js";
 import { valueWriting } from "../values/write-value.js";
 import { CallOutput } from "./call-output.js";
@@ -168,7 +168,7 @@ export class CallProcess {
       env,
       group: { cwd },
       isAttached,
-      onSaid: isAttached ? undefined : (bytes) => this.#output.push(bytes),
+      onStderr: isAttached ? undefined : (bytes) => this.#output.push(bytes),
       role: "calls",
       onAnswer: (answer) => {
         this.#answers.push(answer);
@@ -381,6 +381,6 @@ export class CallProcess {
   }
 }
 
-function exceptionOf({ cause, ...facts }: ExceptionFacts): PythonException {
+function exceptionOf({ cause, ...facts }: ExceptionDetails): PythonException {
   return new PythonException(cause ? { ...facts, cause: exceptionOf(cause as never) } : facts);
 }

@@ -22,7 +22,7 @@ interface ChildOptions {
   /** Called when the child fails to start, exits or sends malformed data. May be called more than once. */
   readonly onEnd: (why: string) => void;
   /** Receives the child's stderr, which is otherwise inherited. */
-  readonly onSaid?: ((bytes: Buffer) => void) | undefined;
+  readonly onStderr?: ((bytes: Buffer) => void) | undefined;
 }
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable | null>;
@@ -32,9 +32,9 @@ export class PythonChild {
   readonly #child: Child;
 
   constructor(options: ChildOptions) {
-    const { executable, role, env, group, onAnswer, memoryFor, onEnd, onSaid } = options;
+    const { executable, role, env, group, onAnswer, memoryFor, onEnd, onStderr } = options;
     const args = pythonArguments(role);
-    const errors = onSaid === undefined ? "inherit" : "pipe";
+    const errors = onStderr === undefined ? "inherit" : "pipe";
     const place = group && { ...group, detached: !options.isAttached };
     const stdio = ["pipe", "pipe", errors, ...(options.isAttached ? [0, 1] : [])] as const;
     this.#child = spawn(executable, args, { ...place, stdio: [...stdio], env }) as Child;
@@ -47,7 +47,7 @@ export class PythonChild {
         onEnd(String(error));
       }
     });
-    this.#child.stderr?.on("data", (bytes: Buffer) => onSaid?.(bytes));
+    this.#child.stderr?.on("data", (bytes: Buffer) => onStderr?.(bytes));
     this.#child.stdin.on("error", () => {});
     this.#child.on("error", ({ message }) => onEnd(`cannot be started: ${message}`));
     // Do not wait for "close" with user code, whose subprocesses may keep the streams open.

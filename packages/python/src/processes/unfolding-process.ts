@@ -5,7 +5,7 @@ import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
 import { PythonError } from "../errors.js";
-import type { UnfoldQuestion } from "../graphs/unfold-question.js";
+import type { MaterializeRequest } from "../graphs/materialize-request.js";
 import { pythonLimits } from "../limits.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
@@ -13,7 +13,7 @@ import { PythonChild, splitPieces } from "./python-child.js";
 type PythonVersions = ReadonlyMap<string, string>;
 
 /** A request, with what the helper needs to decide which files it may import; see `user_code.py`. */
-type HelperQuestion = UnfoldQuestion & {
+type HelperRequest = MaterializeRequest & {
   /** When the oldest Python worker connected, in seconds since the epoch. */
   readonly workersSince?: number | null;
   /** The folder of uploaded files. */
@@ -79,26 +79,26 @@ export class PythonHelper {
    * @throws PythonError if the process exits or times out. The next request starts a new process, which
    *   cannot continue partly unfolded graphs
    */
-  async ask(question: HelperQuestion, signal?: AbortSignal): Promise<Uint8Array> {
+  async ask(request: HelperRequest, signal?: AbortSignal): Promise<Uint8Array> {
     for (;;) {
       const helper = this.#running();
       await helper.ready;
       if (helper !== this.#process) continue;
-      const answer = await this.#askOne(helper, question, signal);
+      const answer = await this.#askOne(helper, request, signal);
       if (splitPieces(answer).length > 0) return answer;
       // The process has imported a file that has changed since.
       if (helper === this.#process) this.renew();
     }
   }
 
-  async #askOne(helper: PythonProcess, question: HelperQuestion, signal?: AbortSignal) {
+  async #askOne(helper: PythonProcess, request: HelperRequest, signal?: AbortSignal) {
     if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "the request was cancelled");
     const leave = () => {
-      if (helper.questions === 1) this.#stop(helper);
+      if (helper.pendingRequests === 1) this.#stop(helper);
     };
     signal?.addEventListener("abort", leave, { once: true });
     try {
-      return await helper.ask(question);
+      return await helper.ask(request);
     } finally {
       signal?.removeEventListener("abort", leave);
       this.#stopIfRetired(helper);
@@ -106,7 +106,7 @@ export class PythonHelper {
   }
 
   #stopIfRetired(helper: PythonProcess): void {
-    if (helper.questions === 0 && this.#retired.delete(helper)) helper.stop();
+    if (helper.pendingRequests === 0 && this.#retired.delete(helper)) helper.stop();
   }
 
   /** Ends the process. */
@@ -153,7 +153,7 @@ export class PythonProcess {
   readonly #executable: string;
   readonly #child: PythonChild;
   readonly #waiting: Deferred<Uint8Array>[] = [];
-  #said = "";
+  #stderrTail = "";
   #isOver = false;
 
   /** @param importFrom - extra folders and archives for Python's import path */
@@ -165,8 +165,8 @@ export class PythonProcess {
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
       onEnd: (why) => this.#over(why),
-      onSaid: (bytes) => {
-        this.#said = (this.#said + bytes.toString()).slice(-pythonLimits.lastWords);
+      onStderr: (bytes) => {
+        this.#stderrTail = (this.#stderrTail + bytes.toString()).slice(-pythonLimits.lastWords);
       },
     });
     this.ready = this.#next(pythonLimits.helperStartMs).then(versionsOf);
@@ -178,13 +178,13 @@ export class PythonProcess {
   }
 
   /** The number of unanswered requests. */
-  get questions(): number {
+  get pendingRequests(): number {
     return this.#waiting.length;
   }
 
   /** Queues a request. @throws PythonError if the process ends before answering */
-  ask(question: HelperQuestion): Promise<Uint8Array> {
-    const { frames, ...about } = { frames: [], ...question };
+  ask(request: HelperRequest): Promise<Uint8Array> {
+    const { frames, ...about } = { frames: [], ...request };
     const answer = this.#next(pythonLimits.helperAnswerMs);
     this.#child.write([...encodeMessage(about), ...frames]);
     return answer;
@@ -214,9 +214,9 @@ export class PythonProcess {
   }
 
   #failure(why: string): PythonError {
-    const lastLine = this.#said.trim().split("\n").at(-1) ?? "";
-    const said = lastLine === "" ? "" : `; it said: ${lastLine}`;
-    const message = `the helper process ${this.#executable} ${why}${said}`;
+    const lastLine = this.#stderrTail.trim().split("\n").at(-1) ?? "";
+    const output = lastLine === "" ? "" : `; it said: ${lastLine}`;
+    const message = `the helper process ${this.#executable} ${why}${output}`;
     return new PythonError("PYTHON_UNAVAILABLE", message);
   }
 }

@@ -19,7 +19,7 @@ interface CallOutput {
 }
 
 /** What is known of an exception. */
-export interface ExceptionFacts {
+export interface ExceptionDetails {
   /** Module of its class, such as `"builtins"`; empty if it is not known. */
   readonly module: string;
   /** Name of its class. */
@@ -57,14 +57,14 @@ export class PythonException extends RemoteError {
   /** @internal The exception's pickle in base64, which is passed on to Python unread. */
   declare readonly pickle?: string;
 
-  readonly #facts: ExceptionFacts;
+  readonly #details: ExceptionDetails;
 
-  constructor(facts: ExceptionFacts) {
+  constructor(facts: ExceptionDetails) {
     const message = facts.message ?? messageOf(facts);
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
     this.pythonType = facts.module === "" ? facts.name : `${facts.module}.${facts.name}`;
     this.args = facts.args;
-    this.#facts = facts;
+    this.#details = facts;
     const lines = facts.traceback.split("\n").filter((line) => !/^ *File "<_acme_/.test(line));
     const traceback = lines.join("\n");
     this.traceback = traceback === "" ? "" : `Traceback (most recent call last):\n${traceback}`;
@@ -76,22 +76,22 @@ export class PythonException extends RemoteError {
 
   /** @internal The name, message and notes. */
   get summary(): string {
-    return [`${this.name}: ${this.message}`, ...this.#facts.notes].filter(Boolean).join("\n");
+    return [`${this.name}: ${this.message}`, ...this.#details.notes].filter(Boolean).join("\n");
   }
 
   /** @internal The failed call's printed output, if the call belongs to a map. */
   get output(): CallOutput | undefined {
-    return this.#facts.output;
+    return this.#details.output;
   }
 
   /** Returns a copy of the exception with the given, more complete traceback. */
   withTraceback(traceback: string): PythonException {
-    return new PythonException({ ...this.#facts, traceback });
+    return new PythonException({ ...this.#details, traceback });
   }
 }
 
 /** Approximates Python's `str(exception)`. */
-function messageOf({ name, args }: ExceptionFacts): string {
+function messageOf({ name, args }: ExceptionDetails): string {
   const [what, where] = args;
   if (syntaxErrors.has(name) && Array.isArray(where)) {
     const line = typeof where[3] === "string" ? `: ${where[3].trim()}` : "";
@@ -174,7 +174,7 @@ export function readException(node: PyObject, read: ReadNode, depth = 0): Python
     args: itemsOf(parts.args).map(read),
     traceback: tracebackText(parts.traceback),
     notes: notes.filter((note) => note !== output),
-    ...(output === undefined ? {} : factsIn(output)),
+    ...(output === undefined ? {} : detailsIn(output)),
     ...(cause === undefined ? {} : { cause }),
   });
 }
@@ -182,7 +182,7 @@ export function readException(node: PyObject, read: ReadNode, depth = 0): Python
 /** The prefix of the exception note in which calls.py attaches a call's output and its printed exception. */
 const outputMark = "acme output: ";
 
-function factsIn(note: string): Pick<ExceptionFacts, "output" | "printed"> {
+function detailsIn(note: string): Pick<ExceptionDetails, "output" | "printed"> {
   try {
     const [tail, shown, printed = ""] = JSON.parse(note.slice(outputMark.length));
     return { output: { tail: String(tail), shown: String(shown) }, printed: String(printed) };

@@ -120,10 +120,10 @@ export function arrayIn(value: unknown): NDArray | undefined {
 
 /** Whether an array, or one of its rows, has elements that were not read. */
 export function hasUnread(value: unknown, { unread }: StoredFields): boolean {
-  const look = (one: unknown): boolean => {
+  const visit = (one: unknown): boolean => {
     if (ArrayBuffer.isView(one)) return unread.has(one.buffer);
-    if (Array.isArray(one)) return typeof one[0] === "object" && one.some(look);
-    return isArrayView(one) && look(one.data);
+    if (Array.isArray(one)) return typeof one[0] === "object" && one.some(visit);
+    return isArrayView(one) && visit(one.data);
   };
-  return unread.size > 0 && look(value);
+  return unread.size > 0 && visit(value);
 }

@@ -3,7 +3,7 @@
 // observations of the call correct and extend them. A "lasting" file is one that a Python process may have
 // cached, so that all its later calls depend on it.
 import { getOrInsert } from "@acme/runtime/values";
-import type { FileFacts, FileGroup, Fingerprint } from "./file-facts.js";
+import type { FileGroup, FileStates, Fingerprint } from "./file-states.js";
 import {
   type FileStamp,
   type FileVersion,
@@ -34,27 +34,27 @@ export class Fingerprints {
   /** Input files of existing results that have since been deleted. */
   readonly vanished = new Set<string>();
   readonly outputs: RunOutputs;
-  readonly #facts: FileFacts;
+  readonly #files: FileStates;
   readonly #ofGroups = new Map<FileGroup, Map<number, readonly GroupChange[]>>();
   readonly #ofProcesses = new Map<readonly FileRead[], readonly number[]>();
   readonly #behindCaches = new Map<string, readonly string[]>();
   readonly #ofModules = new Map<number, string | undefined>();
 
-  constructor(facts: FileFacts, results: readonly Fingerprint[]) {
-    this.#facts = facts;
-    this.outputs = new RunOutputs(facts.observations, results);
+  constructor(files: FileStates, results: readonly Fingerprint[]) {
+    this.#files = files;
+    this.outputs = new RunOutputs(files.observations, results);
   }
 
   /** Whether a file of a group is a dependency. */
   counts(path: string, { kind }: FileGroup): boolean {
     if (kind === "needed") return true;
     const isIgnorable = kind === "folder" || kind === "mentioned";
-    return !this.outputs.has(path) && !(isIgnorable && this.#facts.isIgnored(path));
+    return !this.outputs.has(path) && !(isIgnorable && this.#files.isIgnored(path));
   }
 
   /** A fast check for the common case: the call has no observations, and every file that it names is untouched. */
   hasSameFiles({ id, revision, groups }: Fingerprint): boolean {
-    const { observations, table, present } = this.#facts;
+    const { observations, table, present } = this.#files;
     const isSame = ({ files, listing }: FileGroup) => {
       const path = files.length === 1 && listing === undefined ? files[0] : undefined;
       return path !== undefined && table.at(path, revision) === present.get(path);
@@ -76,7 +76,7 @@ export class Fingerprints {
 
   /** @param isNative - whether to look at the files that only the preloaded library saw, or at the others */
   #readChange({ id, revision, groups }: Fingerprint, isNative: boolean): FileChange | undefined {
-    const observed = this.#facts.observations.of(id, revision);
+    const observed = this.#files.observations.of(id, revision);
     if (observed === undefined) return undefined;
     const isNamed = (path: string) => groupNaming(path, groups) !== undefined;
     const own = observed.reads.find(
@@ -98,7 +98,7 @@ export class Fingerprints {
   #namedChange(print: Fingerprint): FileChange | undefined {
     const { id, revision, groups } = print;
     if (groups.length === 0) return undefined;
-    const { observations, table } = this.#facts;
+    const { observations, table } = this.#files;
     const { named = [], reads = [] } = observations.of(id, revision) ?? {};
     // The table lacks a list that an earlier job of a pipeline has created after the submission.
     const isLate = ([path, version, how]: FileRead) =>
@@ -144,7 +144,7 @@ export class Fingerprints {
    * call has opened still counts for all, because a script may test its size or its age.
    */
   #ofOtherCalls(print: Fingerprint): (path: string, group: FileGroup) => boolean {
-    const { observations, isFullyObserved } = this.#facts;
+    const { observations, isFullyObserved } = this.#files;
     let own: ReadonlySet<string> | undefined;
     return (path, { isCommon }) => {
       if (!isCommon || !observations.opened.has(path) || !isFullyObserved?.(print)) return false;
@@ -165,14 +165,14 @@ export class Fingerprints {
   }
 
   #changeOf(path: string, group: FileGroup, revision: number): FileChange | undefined {
-    const { table, present, activeUntilMs } = this.#facts;
+    const { table, present, activeUntilMs } = this.#files;
     const before = table.acceptedAfter(path, revision) ?? table.at(path, revision);
     if (before === undefined || !this.counts(path, group) || !this.#differs(path, before)) {
       return undefined;
     }
     const [latest, now] = [table.latest(path), present.get(path)] as [FileVersion, FileVersion];
     // A file that is too large to hash may have been given a hard link by a call.
-    const isUnhashed = !before.sha256 && this.#facts.observations.opened.has(path);
+    const isUnhashed = !before.sha256 && this.#files.observations.opened.has(path);
     if (isUnhashed && this.#hasOnlyNewMode(path, before)) return undefined;
     const isNew = !hasSameSizeAndTime(latest, now) && !hasSameContent(latest, now);
     const isAfterRun = (now.ctimeMs ?? 0) > activeUntilMs;
@@ -184,12 +184,12 @@ export class Fingerprints {
   #listingChange(group: FileGroup, revision: number): FileChange | undefined {
     const { listing, kind } = group;
     if (listing === undefined) return undefined;
-    const before = this.#facts.table.at(listing, revision);
+    const before = this.#files.table.at(listing, revision);
     if (before === undefined || !this.#differs(listing, before)) return undefined;
     if (kind === "needed") return { path: listing, isStrict: true };
     const folder = listing.slice(0, -1);
     const then = new Set(before.names);
-    const now = new Set(this.#facts.present.get(listing)?.names);
+    const now = new Set(this.#files.present.get(listing)?.names);
     const counts = (name: string) => this.counts(folder + name, group);
     // A folder that was created for outputs is not an input, whatever else is put there later.
     if (![...then].some(counts) && group.files.some((one) => this.outputs.has(one)))
@@ -200,8 +200,8 @@ export class Fingerprints {
   }
 
   #differs(path: string, before: FileStamp): boolean {
-    const now = this.#facts.present.get(path);
-    if (now !== undefined) return !hasSameContent(this.#facts.table.withHash(path, before), now);
+    const now = this.#files.present.get(path);
+    if (now !== undefined) return !hasSameContent(this.#files.table.withHash(path, before), now);
     if (!wasAbsent(before)) this.vanished.add(path);
     return false;
   }
@@ -212,7 +212,7 @@ export class Fingerprints {
     { revision }: ObservedCall,
     isNamed?: (path: string) => boolean,
   ): boolean {
-    const { observations, present, isIgnored, code } = this.#facts;
+    const { observations, present, isIgnored, code } = this.#files;
     if (this.outputs.isScratch(path) || (isIgnored(path) && !isNamed?.(path))) return false;
     if (how !== undefined && (code?.has(path) || this.#hasOnlyNewMode(path, version))) return false;
     if (how === "rewritten") {
@@ -229,8 +229,8 @@ export class Fingerprints {
 
   /** Whether only a file's ctime changed while calls ran, as after their `chmod +x` or `ln`. */
   #hasOnlyNewMode(path: string, before: FileStamp): boolean {
-    const now = this.#facts.present.get(path);
-    const isDuringRun = (now?.ctimeMs ?? 0) <= this.#facts.activeUntilMs;
+    const now = this.#files.present.get(path);
+    const isDuringRun = (now?.ctimeMs ?? 0) <= this.#files.activeUntilMs;
     return isDuringRun && differsOnlyInMode(before, now);
   }
 
@@ -263,7 +263,7 @@ export class Fingerprints {
    * that wrote it.
    */
   #changeBehindCache(call: ObservedCall, isNative: boolean): string | undefined {
-    const { observations, isIgnored } = this.#facts;
+    const { observations, isIgnored } = this.#files;
     for (const read of observations.wrote.size === 0 ? [] : call.reads) {
       const [path] = read;
       if (!observations.wrote.has(path) || isIgnored(path)) continue;
@@ -282,7 +282,7 @@ export class Fingerprints {
   /** Returns a module that has changed since a revision, including modules first imported in later revisions. */
   changedModule(revision: number): string | undefined {
     if (this.#ofModules.has(revision)) return this.#ofModules.get(revision);
-    const { observations, present } = this.#facts;
+    const { observations, present } = this.#files;
     const since = [...observations.modules].filter(([one]) => one >= revision);
     // Sort newest first, so that the earliest revision's entry for a module is the one left in the map.
     const modules = new Map(since.sort(([a], [b]) => b - a).flatMap(([, ofOne]) => [...ofOne]));

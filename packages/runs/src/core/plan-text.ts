@@ -1,7 +1,7 @@
 // Formats the differences between a map and its stored run, for plan summaries and for errors that refuse a
 // resume.
 
-import { isInShell, type Reader, spellingFor } from "@acme/runtime/text";
+import { type Frontend, isInShell, spellingFor } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
 import type { CallsByReason, CallsName, Plan } from "./plan-types.js";
 
@@ -38,7 +38,7 @@ export function firstOf(
  *
  * @param isCode - whether only the code differs
  */
-export function updateText(reader: Reader, isCode: boolean): string {
+export function updateText(reader: Frontend, isCode: boolean): string {
   const [update, plan, accept, place] =
     isInShell(reader) || reader === "python"
       ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"].map((flag) =>

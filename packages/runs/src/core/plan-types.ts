@@ -1,10 +1,10 @@
 // The input and output types of `plan`, which decides which results to keep and which calls to compute. A
 // plan is accepted when it is stored with the run. Revisions number the accepted plans.
-import type { FileFacts, FileGroup } from "./file-facts.js";
+import type { FileGroup, FileStates } from "./file-states.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 
 /** The newest complete result of a call, whether or not it is still valid. */
-export interface ResultFacts {
+export interface ResultInfo {
   /** The revision under which the result was computed. */
   readonly revision: number;
   readonly codeHash: string;
@@ -18,8 +18,8 @@ export interface CurrentState {
   readonly revision: number;
   readonly accepted: Pick<CallList, "pending" | "forced">;
   /** Results by call number, including those of removed calls. */
-  readonly results: ReadonlyMap<number, ResultFacts>;
-  readonly files: FileFacts;
+  readonly results: ReadonlyMap<number, ResultInfo>;
+  readonly files: FileStates;
   /** True if no file versions were recorded yet. Existing results are then assumed to match the current files. */
   readonly hasNoFileTable: boolean;
 }

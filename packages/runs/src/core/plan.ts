@@ -15,11 +15,11 @@
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 
 import { addTo } from "@acme/runtime/values";
-import type { FileGroup, Fingerprint } from "./file-facts.js";
+import type { FileGroup, Fingerprint } from "./file-states.js";
 import { hasSameContent } from "./file-versions.js";
 import { type FileChange, Fingerprints } from "./fingerprints.js";
 import { taskIdAt } from "./match-calls.js";
-import type { CallsByReason, CurrentState, DesiredState, Plan, ResultFacts } from "./plan-types.js";
+import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
 import { planWarnings } from "./plan-warnings.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
@@ -176,7 +176,7 @@ class Planner {
   }
 
   /** Lists the reasons why a result is outdated. The plan reports the first reason that it acts on. */
-  #causes(at: number, print: Fingerprint, result: ResultFacts): Staleness[] {
+  #causes(at: number, print: Fingerprint, result: ResultInfo): Staleness[] {
     const { redo, missingProducts, calls, shown } = this.#desired;
     const { id, revision } = print;
     const causes: Staleness[] = [];
@@ -195,7 +195,7 @@ class Planner {
     return causes;
   }
 
-  #codeCauses(print: Fingerprint, { codeHash }: ResultFacts): Staleness[] {
+  #codeCauses(print: Fingerprint, { codeHash }: ResultInfo): Staleness[] {
     const { version, change, doubt } = this.#desired.code;
     const file = this.#files.codeChange(print);
     const ofFile = file === undefined ? [] : [this.#changeOf("code", file)];
@@ -223,7 +223,7 @@ class Planner {
    * Returns an output of a re-added call that was overwritten, as another call may have done while it was
    * removed.
    */
-  #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultFacts) {
+  #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultInfo) {
     const { observations, present } = this.#current.files;
     const outputs = observations.of(id, revision)?.outputs ?? [];
     const written = outputs.filter((path) => !observations.commonOutputs.has(path));

@@ -2,7 +2,7 @@
 // and observed programs report their writes. For JavaScript functions and other programs, we know only which
 // of the files in a call's arguments changed while the call ran.
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import type { FileGroup, Fingerprint } from "./file-facts.js";
+import type { FileGroup, Fingerprint } from "./file-states.js";
 import type { Observations, ObservedCall } from "./observations.js";
 import { anyCall, anyEditor } from "./observed-lines.js";
 

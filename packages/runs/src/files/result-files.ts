@@ -135,10 +135,10 @@ export class ResultFiles {
    * order, so the search stops once this task has had to compute a result.
    */
   find(index: number): Promise<WrittenResult | undefined> | undefined {
-    return this.#hasOwn ? undefined : this.#lookFor(index);
+    return this.#hasOwn ? undefined : this.#findResult(index);
   }
 
-  async #lookFor(index: number): Promise<WrittenResult | undefined> {
+  async #findResult(index: number): Promise<WrittenResult | undefined> {
     const { payload, name, origin } = this.#place;
     for (const extension of ["h5", "msgpack", "pickle"]) {
       const file = payloadFile(name, index, extension);
@@ -223,7 +223,7 @@ export class ResultFiles {
   #putArrays(
     index: number,
     { arrays: given }: StoredOutputs,
-    { isRows, apart, names, types }: OutputFacts & { readonly isRows: boolean },
+    { isRows, apart, names, types }: OutputInfo & { readonly isRows: boolean },
   ): Promise<void> {
     const { name } = this.#place;
     const file = payloadFile(name, index);
@@ -320,12 +320,12 @@ interface Pattern {
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
 /** The information about a result's outputs that is stored in its attributes. */
-type OutputFacts = Required<Pick<WrittenResult, "apart" | "names">> & {
+type OutputInfo = Required<Pick<WrittenResult, "apart" | "names">> & {
   readonly types: PythonTypes | undefined;
 };
 
 /** Converts output information to HDF5 attributes. */
-export const outputAttributes = ({ apart, names = [], types }: Partial<OutputFacts>) => ({
+export const outputAttributes = ({ apart, names = [], types }: Partial<OutputInfo>) => ({
   ...outputsApart(apart),
   ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
   ...(types && { [typesAttribute]: JSON.stringify(types) }),
@@ -342,7 +342,7 @@ function resultParts(
   place: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  facts: OutputFacts,
+  facts: OutputInfo,
 ): readonly Uint8Array[] {
   const { origin, layout } = place;
   const arrays = outputs as readonly NDArray[];
@@ -364,7 +364,7 @@ function resultTree(
   { origin: { runId, codeHash }, layout }: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  facts: OutputFacts,
+  facts: OutputInfo,
 ): GroupNode {
   const members = new Map<string, Member>();
   for (const [k, array] of outputs.entries()) {

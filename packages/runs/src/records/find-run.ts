@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
 import { entriesIn, systemCodeOf } from "@acme/runtime/files";
-import type { Reader } from "@acme/runtime/text";
+import type { Frontend } from "@acme/runtime/text";
 import { NoRunError } from "../errors.js";
 import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
@@ -86,7 +86,7 @@ function guestsOf(folder: string): (string | undefined)[] {
 }
 
 /** Formats the option that selects a run by name. */
-export function nameText(name: string, reader?: Reader): string {
+export function nameText(name: string, reader?: Frontend): string {
   if (reader === "python") return `name=${JSON.stringify(name)}`;
   return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
 }

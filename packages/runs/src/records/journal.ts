@@ -34,7 +34,7 @@ import { isCount } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";
 
 /** Where and how a call ran, as far as that is known. */
-export interface CallFacts extends CallUsage {
+export interface CallMetadata extends CallUsage {
   readonly attempt?: number | undefined;
   /** Address or name of the worker. */
   readonly worker?: string | undefined;
@@ -48,7 +48,7 @@ export interface CallFacts extends CallUsage {
 }
 
 export interface DoneEntry
-  extends CallFacts,
+  extends CallMetadata,
     Pick<
       WrittenResult,
       "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names" | "types"
@@ -63,7 +63,7 @@ export interface DoneEntry
   readonly adopted?: true | undefined;
 }
 
-export interface FailedEntry extends CallFacts {
+export interface FailedEntry extends CallMetadata {
   readonly state: "failed";
   readonly t: number;
   readonly i: number;

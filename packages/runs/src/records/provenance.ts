@@ -18,7 +18,7 @@ const require = createRequire(import.meta.url);
 export const { version } = require("@acme/runs/package.json") as { version: string };
 
 /** Where a session runs, known once its calls can be sent. */
-export interface SessionFacts {
+export interface SessionLocation {
   /** Address of the scheduler. */
   readonly scheduler: string;
   /** A human-readable description of where the cluster came from. */
@@ -108,7 +108,7 @@ export function provenanceAttributes(run: RunFile, start: SessionStart): Attribu
 interface SessionRecord {
   readonly session: number;
   readonly start: SessionStart;
-  readonly where: SessionFacts | undefined;
+  readonly where: SessionLocation | undefined;
   readonly options: unknown;
   readonly codeHash: string;
   /** The number of results that already existed when the session started. */

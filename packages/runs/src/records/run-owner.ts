@@ -231,29 +231,29 @@ export class OwnerToken {
   }
 }
 
-interface Look {
+interface OwnerCheckOptions {
   /** Whether a temporary file may be made in the folder, to read the clock of its file system. */
   readonly mayWrite?: boolean;
   readonly endedJob?: string | undefined;
 }
 
 /** Whether the run with this records folder has a live owner. */
-export const isOwned = async (folder: string, look?: Look): Promise<boolean> =>
-  (await ownerOf(folder, look)) !== undefined;
+export const isOwned = async (folder: string, options?: OwnerCheckOptions): Promise<boolean> =>
+  (await ownerOf(folder, options)) !== undefined;
 
 /** @throws RunInUseError if the run with this records folder has a live owner */
-export async function refuseOwned(folder: string, look?: Look): Promise<void> {
+export async function refuseOwned(folder: string, options?: OwnerCheckOptions): Promise<void> {
   const newest = (await numbersIn(folder)).at(-1);
-  if (newest !== undefined) await refuseLiving(folder, newest, look);
+  if (newest !== undefined) await refuseLiving(folder, newest, options);
 }
 
 /** Returns the live owner of the run with this records folder, if any. */
 export async function ownerOf(
   folder: string,
-  look?: Look,
+  options?: OwnerCheckOptions,
 ): Promise<Pick<RunInUseError, "host" | "pid"> | undefined> {
   try {
-    await refuseOwned(folder, look);
+    await refuseOwned(folder, options);
     return undefined;
   } catch (error) {
     if (error instanceof RunInUseError) return { host: error.host, pid: error.pid };
@@ -289,7 +289,7 @@ export async function releaseDead(
 async function refuseLiving(
   folder: string,
   number: number,
-  look?: Look,
+  options?: OwnerCheckOptions,
 ): Promise<"ended" | "silent"> {
   const path = tokenPath(folder, number);
   let token: Token;
@@ -301,10 +301,11 @@ async function refuseLiving(
     // Any other read error is no evidence that the owner is dead.
     throw error;
   }
-  if (token.released || (token.job !== undefined && token.job === look?.endedJob)) return "ended";
+  if (token.released || (token.job !== undefined && token.job === options?.endedJob))
+    return "ended";
   const isHere = isLocal(token);
   if (isHere && !livesHere(token)) return "ended";
-  const lives = (isHere && token.job === undefined) || spokeLately(folder, path, look);
+  const lives = (isHere && token.job === undefined) || spokeLately(folder, path, options);
   if (lives) throw new RunInUseError(folder, token);
   return "silent";
 }
@@ -324,7 +325,11 @@ function livesHere({ pid, birth }: Token): boolean {
 }
 
 /** Whether the heartbeat is recent. Uses the file system's clock, because the hosts' clocks may differ from it. */
-function spokeLately(folder: string, path: string, { mayWrite = true }: Look = {}): boolean {
+function spokeLately(
+  folder: string,
+  path: string,
+  { mayWrite = true }: OwnerCheckOptions = {},
+): boolean {
   const isLinked =
     isLink(folder) || (basename(dirname(folder)) === ".acme" && isLink(dirname(folder)));
   let nowMs = Date.now();
@@ -353,11 +358,11 @@ export class FolderWatch {
   readonly #controller = new AbortController();
   readonly #timer: NodeJS.Timeout;
   #soon: NodeJS.Timeout | undefined;
-  #looking: Promise<void> = Promise.resolve();
+  #checking: Promise<void> = Promise.resolve();
 
   constructor(owner: Ownership) {
     this.#owner = owner;
-    this.#timer = setInterval(() => this.#look(), recordLimits.heartbeatMs).unref();
+    this.#timer = setInterval(() => this.#checkOwnership(), recordLimits.heartbeatMs).unref();
   }
 
   /** Starts watching the payload folder too. */
@@ -374,14 +379,14 @@ export class FolderWatch {
   lookSoon(): void {
     this.#soon ??= setTimeout(() => {
       this.#soon = undefined;
-      this.#look();
+      this.#checkOwnership();
     }, recordLimits.lookMs).unref();
   }
 
   /** Checks the folder immediately. */
   async lookNow(): Promise<void> {
-    this.#look();
-    await this.#looking;
+    this.#checkOwnership();
+    await this.#checking;
   }
 
   /** Stops watching after a final check. */
@@ -391,8 +396,8 @@ export class FolderWatch {
     await this.lookNow();
   }
 
-  #look(): void {
-    this.#looking = this.#looking.then(async () => {
+  #checkOwnership(): void {
+    this.#checking = this.#checking.then(async () => {
       if (this.lost.aborted) return;
       try {
         await this.#owner.refresh();

@@ -137,16 +137,16 @@ export const guestIn = (folder: string): string | undefined =>
 export const codePath = ({ records }: RunPaths, hash: string): string =>
   join(records, `code-${hash.slice(0, 16)}.msgpack`);
 
-/** Runs `look` for each file, with limited concurrency. */
+/** Runs `visit` for each file, with limited concurrency. */
 export async function forEachFile<T>(
   files: Iterable<T>,
-  look: (file: T) => Promise<void>,
+  visit: (file: T) => Promise<void>,
 ): Promise<void> {
   const waiting = [...files];
-  const lookOn = async () => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) await look(next);
+  const visitRemaining = async () => {
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) await visit(next);
   };
-  await Promise.all(Array.from({ length: recordLimits.filesAtOnce }, lookOn));
+  await Promise.all(Array.from({ length: recordLimits.filesAtOnce }, visitRemaining));
 }
 
 /**

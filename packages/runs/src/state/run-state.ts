@@ -13,7 +13,7 @@ import { statCached, statNow, unlessGone } from "@acme/runtime/files";
 import { HeldResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
-import type { ResultFacts } from "../core/plan-types.js";
+import type { ResultInfo } from "../core/plan-types.js";
 import { readStart } from "../files/frame-files.js";
 import {
   checksum,
@@ -34,7 +34,7 @@ import { PackListing } from "./pack-listing.js";
 import { ResultListing } from "./result-listing.js";
 
 /** A complete result. */
-export interface StoredResult extends ResultFacts {
+export interface StoredResult extends ResultInfo {
   readonly written: WrittenResult;
   /**
    * `staging` if the file has yet to be moved to its final name, or `container` if the file is missing or
@@ -223,7 +223,7 @@ export class RunState {
     const [record] = this.packs.recordsOf(done.i);
     if (record === undefined || done.apart !== undefined) return undefined;
     if (this.#needsChecksum(this.packs.modifiedMs(record), checks)) return undefined;
-    const result = this.#toldIn(record, done);
+    const result = this.#matchingResult(record, done);
     return result && { result };
   }
 
@@ -248,17 +248,20 @@ export class RunState {
     const stats = file && statNow(join(folder, file));
     if (!file || !stats) return {};
     const path = join(folder, file);
-    const told = done?.file === file ? done : undefined;
-    if (told?.bytes === stats.size) {
+    const journalEntry = done?.file === file ? done : undefined;
+    if (journalEntry?.bytes === stats.size) {
       const isQuick = checks.blocking && stats.size <= storageLimits.smallBytes;
       const read = () => (isQuick ? crc32(readStart(path).bytes) : checksum(path));
-      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await read() : told.crc32;
-      if (sum === told.crc32) return { result: this.#resultOf(told, "payload", folder) };
-      return { broken: { path, problem: "checksum", bytes: told.bytes } };
+      const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await read() : journalEntry.crc32;
+      if (sum === journalEntry.crc32)
+        return { result: this.#resultOf(journalEntry, "payload", folder) };
+      return { broken: { path, problem: "checksum", bytes: journalEntry.bytes } };
     }
     const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call), checks);
     if (result !== undefined) return { result };
-    return { broken: { path, problem: told ? "size" : "structure", bytes: told?.bytes } };
+    return {
+      broken: { path, problem: journalEntry ? "size" : "structure", bytes: journalEntry?.bytes },
+    };
   }
 
   /**
@@ -274,7 +277,7 @@ export class RunState {
         if (result !== undefined) return { result };
         continue;
       }
-      const result = this.#toldIn(record, done);
+      const result = this.#matchingResult(record, done);
       if (result === undefined) continue;
       const isChecked = this.#needsChecksum(this.packs.modifiedMs(record), checks);
       if (!isChecked || (await isIntact(folder, record))) return { result };
@@ -285,7 +288,7 @@ export class RunState {
   }
 
   /** Returns the record's result if it matches the journal entry. */
-  #toldIn(record: PackRecord, done: DoneEntry): StoredResult | undefined {
+  #matchingResult(record: PackRecord, done: DoneEntry): StoredResult | undefined {
     const packed = this.packs.placeOf(done, record);
     if (packed === undefined) return undefined;
     const result = this.#resultOf(done, "payload", this.payload.folder);
@@ -329,9 +332,12 @@ export class RunState {
       const file = revision > newerThan ? listing.fileOf(id) : undefined;
       if (file === undefined) continue;
       // A staged file may already have a journal entry, which is written before the move.
-      const told = done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
-      const isTold = told && (await checksumOrNone(join(listing.folder, file))) === told.crc32;
-      if (told && isTold) return this.#resultOf(told, "staging", listing.folder);
+      const journalEntry =
+        done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
+      const matchesJournal =
+        journalEntry && (await checksumOrNone(join(listing.folder, file))) === journalEntry.crc32;
+      if (journalEntry && matchesJournal)
+        return this.#resultOf(journalEntry, "staging", listing.folder);
       const result = await this.#unknown(listing.folder, file, revision, checks);
       if (result !== undefined) return { ...result, place: "staging" };
     }

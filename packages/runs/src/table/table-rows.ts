@@ -46,7 +46,7 @@ class Survey {
   readonly seen = new Map<string, Seen>();
   hasTooMany = false;
 
-  note(path: readonly string[], ...facts: Exclude<keyof Seen, "path">[]): void {
+  note(path: readonly string[], ...fields: Exclude<keyof Seen, "path">[]): void {
     const key = keyOf(path);
     if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
       this.hasTooMany = true;
@@ -63,7 +63,7 @@ class Survey {
       blank: false,
     });
     const seen = getOrInsert(this.seen, key, unseen);
-    for (const fact of facts) seen[fact] = true;
+    for (const field of fields) seen[field] = true;
   }
 }
 

@@ -25,8 +25,8 @@ export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { threadVariables } from "./thread-variables.js";
 export {
+  type Frontend,
   isInShell,
-  type Reader,
   type Spelling,
   spellingFor,
   type Wording,

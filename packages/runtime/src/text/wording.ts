@@ -5,10 +5,10 @@ import { longFlag } from "./map-option.js";
 import { mapOptions } from "./map-option-table.js";
 
 /** The interface that the message's reader uses. The default is `"program"`, the JavaScript API. */
-export type Reader = "program" | "shell" | "sbatch" | "python" | undefined;
+export type Frontend = "program" | "shell" | "sbatch" | "python" | undefined;
 
 /** Whether the reader types commands: `acme map`, or `acme sbatch`. */
-export const isInShell = (reader: Reader): boolean => reader === "shell" || reader === "sbatch";
+export const isInShell = (reader: Frontend): boolean => reader === "shell" || reader === "sbatch";
 
 /** Spells an option for one reader. Pass `flag` and `python` for options missing from the tables below. */
 export type Spelling = (option: string, flag?: string, python?: string) => string;
@@ -65,7 +65,7 @@ const sbatchFlags: Readonly<Record<string, string>> = {
 };
 
 export const spellingFor =
-  (reader: Reader): Spelling =>
+  (reader: Frontend): Spelling =>
   (option, flag = flags[option] ?? option, python = undefined) => {
     if (reader === "python") return python ?? inPython(flag);
     if (reader === "sbatch") return flag.replaceAll(/--[a-z-]+/g, (one) => sbatchFlags[one] ?? one);

@@ -7,7 +7,7 @@ import type {
   ClientToScheduler,
   ExtensionRequest,
   PlacedShuffle,
-  ProgressWish,
+  ProgressRequest,
   SchedulerRequest,
   TaskKey,
   UnfoldedGraph,
@@ -73,15 +73,15 @@ export type FeatureEvent =
   /** `answered` is true if the peer was reached and replied with an error. */
   | { type: "call-failed"; callId: number; message: string; answered?: boolean }
   /** A client has subscribed to progress reports, until `unwatched`. */
-  | { type: "watched"; watchId: number; wish: WatchWish }
+  | { type: "watched"; watchId: number; request: WatchRequest }
   | { type: "unwatched"; watchId: number }
   /** Replies from Python: a materialized graph or a shuffle layout, or the error that it raised. */
-  | { type: "materialized"; questionId: number; graph: Unfolded; behind?: readonly Unfolded[] }
-  | { type: "shuffle-planned"; questionId: number; layout: PlacedShuffle | { error: string } }
+  | { type: "materialized"; pythonRequestId: number; graph: Unfolded; behind?: readonly Unfolded[] }
+  | { type: "shuffle-planned"; pythonRequestId: number; layout: PlacedShuffle | { error: string } }
   /** The chosen Python process could not answer. Another may be tried. */
-  | { type: "question-failed"; questionId: number; message: string }
+  | { type: "question-failed"; pythonRequestId: number; message: string }
   /** Python needs the graph's large buffers, which were not sent with it. */
-  | { type: "question-lacks"; questionId: number }
+  | { type: "question-lacks"; pythonRequestId: number }
   /** Time that the scheduler has spent in its steps so far. */
   | { type: "measured"; busyMs: number }
   /** The Python helper reported its Dask version, or could not be started. */
@@ -156,7 +156,7 @@ export interface PlanShuffle extends UnplacedShuffle {
 }
 
 /** The progress reports that a watcher has subscribed to. */
-export interface WatchWish extends Omit<ProgressWish, "keys"> {
+export interface WatchRequest extends Omit<ProgressRequest, "keys"> {
   readonly keys: readonly TaskKey[];
   readonly everyMs: number;
 }

@@ -15,7 +15,7 @@ export type {
   Unfolded,
   UnfoldFailure,
   UpdateGraph,
-  WatchWish,
+  WatchRequest,
   WorkerRegistration,
 } from "./events.js";
 export { newState, type SchedulerState } from "./features/table.js";
@@ -30,8 +30,8 @@ export {
   newOutbox,
   Outbox,
   type OutMessage,
-  type QuestionOrder,
-  type QuestionTask,
+  type PythonRequestOrder,
+  type PythonWork,
   type Reply,
   send,
   type Transfer,

@@ -23,8 +23,8 @@ export const coreLimits = Object.freeze({
   /** The user priority of postponed tasks, which is lower than any that users set. */
   postponedPriority: Number.MIN_SAFE_INTEGER,
   /** How long `graph-received` and `free-keys` may be delayed, to be batched with other messages. */
-  tellReceivedMs: 100,
-  tellFreedMs: 5,
+  graphReceivedDelayMs: 100,
+  freeKeysDelayMs: 5,
   /** The cap on reported task durations, which keeps sums exact and finite despite faulty clocks. */
   longestDurationMs: 24 * 3_600_000,
   /** The time within which an adaptive cluster should finish its current work. */
@@ -107,25 +107,25 @@ export const coreLimits = Object.freeze({
    * Workers that may fail to materialize a small graph, or `allowedFailures` + 1 if that is more. Workers
    * killed from outside count too. A large graph is tried on only one worker.
    */
-  questionWorkers: 4,
+  pythonRequestWorkers: 4,
   /** The size up to which a graph counts as small, and is unlikely to crash a worker. */
   smallGraphBytes: MiB,
   /** Queued messages that are searched for graphs to materialize in the same batch. */
   messagesBehind: 128,
   /** Memory needed to materialize a graph, per pickle byte. Covers copies and many small objects. */
-  unfoldedBytesPerByte: 16,
+  materializeMemoryFactor: 16,
   /** Share of its memory limit above which a worker is given no graph. */
-  unfoldMemoryShare: 0.8,
+  materializeMemoryShare: 0.8,
   /** How long a graph waits for a Python process that can materialize it. */
-  questionWaitMs: 30_000,
+  pythonRequestWaitMs: 30_000,
   /** How long to wait, after a worker fails to materialize a graph, for news that it has crashed. */
-  questionGraceMs: 1_000,
+  pythonRequestGraceMs: 1_000,
   /** Workers compared when choosing the least busy one for a Python question. */
-  questionCandidates: 16,
+  pythonRequestCandidates: 16,
   /** Heartbeats that a busy worker may miss before its question is reassigned. */
-  questionHeartbeats: 3,
+  pythonRequestHeartbeats: 3,
   /** How often one question may be reassigned. */
-  questionMoves: 4,
+  pythonRequestMoves: 4,
   /** Depth of `set_metadata` paths. */
   metadataDepth: 64,
   /** Bytes of all that `set_metadata` has stored, its keys included. */
@@ -138,7 +138,7 @@ export const coreLimits = Object.freeze({
   /** Requests that wait for a value, an event, a lease or a lock. */
   extensionWaiting: 100_000,
   /** Unconfirmed reads of one future in a variable. Older reads are forgotten. */
-  handedOut: 10_000,
+  maxUnconfirmedReads: 10_000,
   /** Leases of one semaphore. */
   leases: 1_000_000,
   /** The interval between checks for expired leases. */
@@ -153,9 +153,9 @@ export const coreLimits = Object.freeze({
    * How long a client inside a task has to reconnect. This is short, because the task has usually died, and
    * the tasks that it submitted still occupy slots.
    */
-  taskLingerMs: 1_000,
+  taskClientReconnectMs: 1_000,
   /** The minimum interval between checks for clients that did not reconnect. */
-  lingerLookMs: 100,
+  reconnectCheckMs: 100,
   /** Worker losses that an isolated task may survive before it fails. */
   isolatedLosses: 10,
   /** The default timeout of restarts and `kill` calls, and the timeout of retirements. */
@@ -238,11 +238,11 @@ export const coreLimits = Object.freeze({
   /** Nodes shown in the graph view. */
   graphTasks: 300,
   /** Tasks sampled for the graph view. */
-  graphLooked: 100_000,
+  graphSampleTasks: 100_000,
   /** Inputs examined per sampled task. */
   graphInputs: 1_000,
   /** Tasks examined between two yields of a long iteration. */
-  lookedAtOnce: 1_000,
+  tasksPerYield: 1_000,
   /** Metric samples kept for the cluster. */
   historyOfCluster: 600,
   /** Metric samples kept per worker. */
@@ -265,8 +265,8 @@ export const coreLimits = Object.freeze({
   /** Recently released scattered keys that are remembered per Dask client. */
   releasedData: 10_000,
   /** The first and the longest delay for resending a retried task's outcome to a Dask client. */
-  retoldMs: 100,
-  retoldMaxMs: 10_000,
+  resendMs: 100,
+  resendMaxMs: 10_000,
   /** The delay before repeating a request to copy a retiring worker's result. */
   acquireRetryMs: 2_000,
 });

@@ -30,7 +30,7 @@ export class Outbox {
   /** Progress reports for watchers. */
   progress: { watchId: number; report: object }[] = [];
   /** Work for Python. The reply is `materialized`, `shuffle-planned` or `question-failed`. */
-  questions: QuestionOrder[] = [];
+  pythonRequests: PythonRequestOrder[] = [];
   /** The ids of cancelled questions. */
   abandoned: number[] = [];
   /** True to request the Python helper's Dask version. The reply is `helper-answered`. */
@@ -53,9 +53,9 @@ export function send(out: Outbox, link: Link, message: OutMessage): void {
 
 /** Returns how long a step's messages to one peer may be delayed for batching, or 0 to send now. */
 export function mayWaitMs(messages: readonly OutMessage[]): number {
-  let ms: number = coreLimits.tellReceivedMs;
+  let ms: number = coreLimits.graphReceivedDelayMs;
   for (const { op } of messages) {
-    if (op === "free-keys") ms = coreLimits.tellFreedMs;
+    if (op === "free-keys") ms = coreLimits.freeKeysDelayMs;
     else if (op !== "graph-received") return 0;
   }
   return ms;
@@ -93,16 +93,16 @@ export interface CallFailure {
 }
 
 /** Work for Python, to run on the worker `at`, or in the helper process if that is null. */
-export interface QuestionOrder {
-  readonly questionId: number;
+export interface PythonRequestOrder {
+  readonly pythonRequestId: number;
   readonly at: WorkerAddress | null;
-  readonly task: QuestionTask;
+  readonly task: PythonWork;
   /** True to send the graph's large buffers too. */
   readonly isWhole: boolean;
 }
 
 /** The work to do: materialize ("unfold") a client's graph, or plan a shuffle's layout. */
-export type QuestionTask =
+export type PythonWork =
   | {
       readonly type: "unfold";
       readonly client: ClientId;

@@ -191,9 +191,9 @@ export function failures(state: SchedulerState, withCalls = false): Failures {
 }
 
 /** Checks whether any task is running or ready, or any client work is still queued. */
-export function hasWork({ counters, backlog, questions }: SchedulerState): boolean {
+export function hasWork({ counters, backlog, pythonRequests }: SchedulerState): boolean {
   const { queued, processing, "no-worker": noWorker } = counters.states;
-  return queued + processing + noWorker + backlog.size + questions.open.size > 0;
+  return queued + processing + noWorker + backlog.size + pythonRequests.open.size > 0;
 }
 
 /** Returns when the scheduler became idle, in seconds since the epoch, or null if it is busy. */

@@ -10,7 +10,7 @@ export const unfoldLimits = Object.freeze({
   pythonAskedMs: 10_000,
   /** How long to wait for a Python worker if no other Python works, and the polling interval. */
   pythonWaitMs: 30_000,
-  pythonLookMs: 200,
+  pythonPollMs: 200,
   /** The timeout for each reply of a worker. The first comes only once the whole graph is materialized. */
   answerMs: 900_000,
 });

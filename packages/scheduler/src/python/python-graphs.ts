@@ -9,6 +9,7 @@ import { Serialized, type UnfoldedGraph, type UploadedFile } from "@acme/protoco
 import {
   firstAnswers,
   layoutFields,
+  type MaterializeRequest,
   PythonHelper,
   pythonException,
   quickUnfold,
@@ -17,7 +18,6 @@ import {
   thinGraph,
   UnfoldedReader,
   type UnfoldFailure,
-  type UnfoldQuestion,
   unfoldRequest,
 } from "@acme/python";
 import { cleanUpSync } from "@acme/runtime/files";
@@ -32,7 +32,7 @@ import { unfoldLimits } from "./limits.js";
 import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
 
 type Outcome = UnfoldedGraph | UnfoldFailure;
-type Ask = (question: UnfoldQuestion) => Promise<Uint8Array>;
+type Ask = (request: MaterializeRequest) => Promise<Uint8Array>;
 type Message = Parameters<PythonSide["quick"]>[0];
 
 const defaultPython = "python3";
@@ -88,8 +88,8 @@ export class PythonGraphs implements PythonSide {
   async unfold({ messages, at, isWhole }: UnfoldOrder, signal: AbortSignal): Promise<Outcome[]> {
     this.#noticeNewWorkers();
     const known = this.#known;
-    const ask: Ask = (question) =>
-      at === null ? this.#askHelper(question, signal) : this.#askWorker(at, question, signal);
+    const ask: Ask = (request) =>
+      at === null ? this.#askHelper(request, signal) : this.#askWorker(at, request, signal);
     const answers = await firstAnswers(messages, isWhole, ask);
     const outcomes: Outcome[] = [];
     for (const message of messages) {
@@ -135,19 +135,19 @@ export class PythonGraphs implements PythonSide {
     this.#known = new KnownNames();
   }
 
-  #askHelper(question: UnfoldQuestion, signal: AbortSignal): Promise<Uint8Array> {
+  #askHelper(request: MaterializeRequest, signal: AbortSignal): Promise<Uint8Array> {
     const times = this.#parts.workerTimes();
     const workersSince = times && times.oldestMs / 1000;
     const uploads = this.#files.folder ?? null;
-    return this.#helper.ask({ ...question, workersSince, uploads }, signal);
+    return this.#helper.ask({ ...request, workersSince, uploads }, signal);
   }
 
   async #askWorker(
     worker: string,
-    question: UnfoldQuestion,
+    pythonRequest: MaterializeRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    const request = { ...unfoldRequest(question) };
+    const request = { ...unfoldRequest(pythonRequest) };
     const timeoutMs = unfoldLimits.answerMs;
     return bytesOfRun(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }

@@ -114,7 +114,7 @@ export class SchedulerFunctions implements PythonFunctions {
     if (pythonWorkers().length > 0) return false;
     const deadline = performance.now() + unfoldLimits.pythonWaitMs;
     while (!this.#isClosed && pythonWorkers().length === 0 && performance.now() < deadline) {
-      await setTimeout(unfoldLimits.pythonLookMs, undefined, { ref: false });
+      await setTimeout(unfoldLimits.pythonPollMs, undefined, { ref: false });
     }
     return pythonWorkers().length > 0;
   }
@@ -161,8 +161,8 @@ export class SchedulerFunctions implements PythonFunctions {
     try {
       const timeoutMs = unfoldLimits.pythonAskedMs;
       const reply = await this.#parts.pool.call(worker, request, { timeoutMs });
-      const said = new TextDecoder().decode(bytesOfRun(reply)).split("\n");
-      const [executable = "", dask = "", python = ""] = said;
+      const output = new TextDecoder().decode(bytesOfRun(reply)).split("\n");
+      const [executable = "", dask = "", python = ""] = output;
       if (!isAbsolute(executable)) return null;
       accessSync(executable, constants.X_OK);
       return { executable, expected: { dask, python } };

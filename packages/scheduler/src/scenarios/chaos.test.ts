@@ -31,39 +31,39 @@ function act(chaos: Chaos): void {
   if (dice < 2 && chaos.workers.size < 6) chaos.hire();
   else if (dice === 2 && chaos.clients.size < 3) chaos.greet();
   else if (dice < 6) chaos.submit();
-  else if (dice < 8) chaos.wish();
+  else if (dice < 8) chaos.request();
   else if (dice < 10) chaos.trouble();
   else chaos.work(false);
 }
 
 /** Good workers of both kinds, nothing goes wrong any more. */
 function heal(chaos: Chaos): void {
-  for (const name of [...chaos.workers.keys()]) chaos.say(`status ${name} running`);
+  for (const name of [...chaos.workers.keys()]) chaos.send(`status ${name} running`);
   chaos.step();
   const { state } = chaos.world;
   for (const kind of ["", " python"]) {
     const name = `last${kind.trim()}`;
     chaos.workers.set(name, { running: new Set(), stealing: new Set(), held: new Set() });
-    chaos.say(`worker ${name} threads=4 resources=GPU:9${kind}`);
+    chaos.send(`worker ${name} threads=4 resources=GPU:9${kind}`);
   }
-  for (const key of state.tasks.keys()) chaos.say(`restrict ${key} nobody`);
+  for (const key of state.tasks.keys()) chaos.send(`restrict ${key} nobody`);
   chaos.step();
   const open = () => state.counters.states;
   for (let i = 0; i < 4000; i++) {
     const { waiting, queued, processing } = open();
     if (waiting + queued + processing + open()["no-worker"] === 0) return;
-    for (const id of state.transfers.keys()) chaos.say(`transferred ${id} ok`);
+    for (const id of state.transfers.keys()) chaos.send(`transferred ${id} ok`);
     chaos.work(true);
-    if (i % 10 === 9) chaos.say("time +50");
+    if (i % 10 === 9) chaos.send("time +50");
     chaos.step();
   }
   expect(open()).toMatchObject({ waiting: 0, queued: 0, processing: 0, "no-worker": 0 });
 }
 
 function leave(chaos: Chaos): void {
-  for (const name of chaos.clients) chaos.say(`close ${name}`);
+  for (const name of chaos.clients) chaos.send(`close ${name}`);
   chaos.step();
-  chaos.say("time +40000");
+  chaos.send("time +40000");
   chaos.step();
   chaos.step();
   const { state } = chaos.world;

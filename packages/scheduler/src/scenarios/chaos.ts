@@ -37,7 +37,7 @@ export class Chaos {
     return all[this.below(all.length)];
   }
 
-  say(line: string): void {
+  send(line: string): void {
     this.history.push(line);
     perform(this.world, parseCommand(line));
   }
@@ -76,7 +76,7 @@ export class Chaos {
         break;
       case "acquire-replicas":
         for (const key of message.who_has.keys()) staff.held.add(String(key));
-        this.say(`add-keys ${name} ${[...message.who_has.keys()].join(" ")}`);
+        this.send(`add-keys ${name} ${[...message.who_has.keys()].join(" ")}`);
         break;
       case "close":
         this.lose(name);
@@ -91,19 +91,19 @@ export class Chaos {
     const kind = this.below(4) === 0 ? " python" : "";
     const gpu = this.below(3) === 0 ? " resources=GPU:1" : "";
     this.workers.set(name, { running: new Set(), stealing: new Set(), held: new Set() });
-    this.say(`worker ${name} threads=${1 + this.below(3)}${kind}${gpu}`);
+    this.send(`worker ${name} threads=${1 + this.below(3)}${kind}${gpu}`);
   }
 
   lose(name: string): void {
     if (!this.workers.delete(name)) return;
-    this.say(`lose ${name}`);
+    this.send(`lose ${name}`);
   }
 
   greet(): void {
     this.#names += 1;
     const name = `c${this.#names}`;
     this.clients.add(name);
-    this.say(`client ${name}${this.below(3) === 0 ? " python" : ""}`);
+    this.send(`client ${name}${this.below(3) === 0 ? " python" : ""}`);
   }
 
   submit(): void {
@@ -131,7 +131,7 @@ export class Chaos {
     if (isPython) options.push("python");
     const parent = [...this.world.state.tasks.values()].find((one) => one.processing?.longRunning);
     if (parent !== undefined) options.push(`by=${parent.key}`);
-    this.say(`graph ${client} ${words.join(" ")} ${options.join(" ")}`);
+    this.send(`graph ${client} ${words.join(" ")} ${options.join(" ")}`);
   }
 
   /** Makes a random worker report on a task or answer a steal request. */
@@ -147,15 +147,15 @@ export class Chaos {
     const key = this.pick(staff.running);
     if (key === undefined || this.#lacksInputs(key)) return;
     const dice = isKind ? 9 : this.below(30);
-    if (dice === 0) this.say(`long-running ${name} ${key}`);
+    if (dice === 0) this.send(`long-running ${name} ${key}`);
     else if (dice > 4 || dice === 4) staff.running.delete(key);
-    if (dice === 1) this.say(`err ${name} ${key} run=7`);
-    else if (dice === 4) this.say(`err ${name} ${key}`);
-    else if (dice === 5) this.say(`err ${name} ${key} died`);
-    else if (dice === 6) this.say(`reschedule ${name} ${key}`);
+    if (dice === 1) this.send(`err ${name} ${key} run=7`);
+    else if (dice === 4) this.send(`err ${name} ${key}`);
+    else if (dice === 5) this.send(`err ${name} ${key} died`);
+    else if (dice === 6) this.send(`reschedule ${name} ${key}`);
     else if (dice > 6) {
       staff.held.add(key);
-      this.say(`finish ${name} ${key} took=${this.below(3) === 0 ? 1 : 0.001}`);
+      this.send(`finish ${name} ${key} took=${this.below(3) === 0 ? 1 : 0.001}`);
     }
   }
 
@@ -171,7 +171,7 @@ export class Chaos {
     const isThere = staff.running.has(key);
     const state = isThere ? (this.below(2) === 0 ? "ready" : "executing") : "nil";
     if (state === "ready") staff.running.delete(key);
-    this.say(`steal-response ${name} ${key} ${state}`);
+    this.send(`steal-response ${name} ${key} ${state}`);
   }
 
   /** Injects a random fault or disruption. */
@@ -188,30 +188,30 @@ export class Chaos {
       case 8:
         if (client !== undefined) {
           this.clients.delete(client);
-          this.say(this.below(2) === 0 ? `lose ${client}` : `close ${client}`);
+          this.send(this.below(2) === 0 ? `lose ${client}` : `close ${client}`);
         }
         break;
       case 9:
-        if (client !== undefined) this.say(`cancel ${client} ${key} force=${this.flip()}`);
+        if (client !== undefined) this.send(`cancel ${client} ${key} force=${this.flip()}`);
         break;
       case 10:
-        this.say(`retry ${key}`);
+        this.send(`retry ${key}`);
         break;
       case 11:
-        if (client !== undefined) this.say(`scatter ${client} d-${this.below(50)}`);
+        if (client !== undefined) this.send(`scatter ${client} d-${this.below(50)}`);
         break;
       case 12:
-        this.say(`restrict ${key} ${this.flip() === "yes" ? "nobody" : (worker ?? "w1")}`);
+        this.send(`restrict ${key} ${this.flip() === "yes" ? "nobody" : (worker ?? "w1")}`);
         break;
       case 13:
-        this.say(`time +${this.below(2000)}`);
+        this.send(`time +${this.below(2000)}`);
         break;
       case 14:
-        if (worker !== undefined) this.say(`add-keys ${worker} ${key}`);
+        if (worker !== undefined) this.send(`add-keys ${worker} ${key}`);
         break;
       default:
         for (const id of this.world.state.transfers.keys()) {
-          this.say(`transferred ${id} ${this.flip() === "yes" ? "ok" : "failed"}`);
+          this.send(`transferred ${id} ${this.flip() === "yes" ? "ok" : "failed"}`);
         }
     }
   }
@@ -219,10 +219,10 @@ export class Chaos {
   #troubleOf(worker: string, kind: number): void {
     if (kind < 2) this.lose(worker);
     else if (kind === 2) {
-      if (this.workers.size > 1) this.say(`retire ${worker} close=yes`);
-    } else if (kind === 3) this.say(`status ${worker} closing_gracefully`);
-    else if (kind === 4) this.say(`status ${worker} paused`);
-    else if (kind < 7) this.say(`status ${worker} running`);
+      if (this.workers.size > 1) this.send(`retire ${worker} close=yes`);
+    } else if (kind === 3) this.send(`status ${worker} closing_gracefully`);
+    else if (kind === 4) this.send(`status ${worker} paused`);
+    else if (kind < 7) this.send(`status ${worker} running`);
     else this.#forgetOne(worker);
   }
 
@@ -234,13 +234,13 @@ export class Chaos {
     const key = this.pick(this.workers.get(worker)?.held ?? []);
     if (key === undefined) return;
     this.workers.get(worker)?.held.delete(key);
-    this.say(`release-data ${worker} ${key}`);
+    this.send(`release-data ${worker} ${key}`);
   }
 
-  wish(): void {
+  request(): void {
     const client = this.pick(this.clients);
     const key = this.pick(this.keys);
     if (client === undefined || key === undefined) return;
-    this.say(`${this.below(2) === 0 ? "release" : "desire"} ${client} ${key}`);
+    this.send(`${this.below(2) === 0 ? "release" : "desire"} ${client} ${key}`);
   }
 }

@@ -208,18 +208,22 @@ const fromClients: Record<string, Handler> = {
     if (command.options.get("unfold") === "later") return;
     // Predict the id of the scheduler's request to Python, which is only assigned during this step.
     const others = world.events.filter(({ type }) => type === "materialized").length;
-    const questionId = world.state.questions.next + others + 1;
-    world.events.push({ type: "materialized", questionId, graph: foreignGraph(command) });
+    const pythonRequestId = world.state.pythonRequests.next + others + 1;
+    world.events.push({ type: "materialized", pythonRequestId, graph: foreignGraph(command) });
   },
   unfold(world, command) {
-    const questionId = Number(word(command, 0));
+    const pythonRequestId = Number(word(command, 0));
     const error = command.options.get("error");
     const graph = error === undefined ? foreignGraph(command) : { error };
-    world.events.push({ type: "materialized", questionId, graph });
+    world.events.push({ type: "materialized", pythonRequestId, graph });
   },
   "cannot-do"(world, command) {
     const message = command.options.get("why") ?? "it-died";
-    world.events.push({ type: "question-failed", questionId: Number(word(command, 0)), message });
+    world.events.push({
+      type: "question-failed",
+      pythonRequestId: Number(word(command, 0)),
+      message,
+    });
   },
   /** `helper dask=2026.8` or `helper problem=why` */
   helper(world, { options }) {

@@ -25,8 +25,8 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
     const what = who_has === null && keys === null ? op : printMessage({ op, who_has, keys });
     lines.push(`call ${callId} ${shorten(address)}: ${what}`);
   }
-  for (const { questionId, at, task } of out.questions) {
-    const where = `question ${questionId} at ${shorten(at ?? "helper")}`;
+  for (const { pythonRequestId, at, task } of out.pythonRequests) {
+    const where = `question ${pythonRequestId} at ${shorten(at ?? "helper")}`;
     if (task.type === "unfold") lines.push(`${where}: unfold for ${task.client}`);
     else {
       const { planId, workers, aligned } = task.plan;
@@ -34,7 +34,7 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
       lines.push(`${where}: plan ${planId}: ${among} aligned with ${aligned.length}`);
     }
   }
-  for (const questionId of out.abandoned) lines.push(`abandon question ${questionId}`);
+  for (const pythonRequestId of out.abandoned) lines.push(`abandon question ${pythonRequestId}`);
   if (out.asksHelper) lines.push("helper, which dask?");
   for (const one of out.close) {
     lines.push(`close ${names.get(one.link) ?? one.link}: ${one.reason}`);

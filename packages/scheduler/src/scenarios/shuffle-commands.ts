@@ -26,7 +26,7 @@ export const shuffleCommands: Record<string, Handler> = {
     ask(world, { ...request, consistent: consistent !== "inconsistent" });
   },
   /** `plan 1 w1 w2` answers question 1 with these participants. `plan 1 error=why` fails it. */
-  plan(world, { words: [questionId = "0", ...workers], options }) {
+  plan(world, { words: [pythonRequestId = "0", ...workers], options }) {
     const error = options.get("error");
     const layout =
       error === undefined
@@ -36,7 +36,11 @@ export const shuffleCommands: Record<string, Handler> = {
             participants: workers.map(addressOf),
           }
         : { error };
-    world.events.push({ type: "shuffle-planned", questionId: Number(questionId), layout });
+    world.events.push({
+      type: "shuffle-planned",
+      pythonRequestId: Number(pythonRequestId),
+      layout,
+    });
   },
   "call-refused"(world, { words: [callId = "0"] }) {
     const message = "disk full";

@@ -9,7 +9,7 @@ import { startScheduler } from "./scheduler-server.js";
 it.each([
   [{ columns: true }, "keys-in-memory"],
   [{}, "key-in-memory"],
-])("a client that registers with %j receives %s", async (wish, op) => {
+])("a client that registers with %j receives %s", async (request, op) => {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   onTestFinished(() => scheduler.close());
   await startFakeWorker(scheduler.address, "w");
@@ -19,34 +19,34 @@ it.each([
     reply: false,
     client: "c",
     acme: acmeProtocol,
-    ...wish,
+    ...request,
   });
   await connection.read();
-  const told: unknown[] = [];
+  const reported: unknown[] = [];
   const stream = new Stream(connection, {
     onBatch: (batch) => {
       for (const one of batch)
-        if (one.get("op") === op) told.push(one.get("keys") ?? one.get("key"));
+        if (one.get("op") === op) reported.push(one.get("keys") ?? one.get("key"));
     },
   });
   const keys = ["f-0", "f-1", "f-2"];
   stream.send([{ op: "update-graph", graph: outlineGraph(keys), sequence: 0, keys: [] }]);
-  await expect.poll(() => told.flat()).toEqual(keys);
+  await expect.poll(() => reported.flat()).toEqual(keys);
 });
 
 it.each([
   [{ columns: true }, "compute-tasks"],
   [{}, "compute-task"],
-])("a worker that registers with %j receives %s", async (wish, op) => {
+])("a worker that registers with %j receives %s", async (request, op) => {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   onTestFinished(() => scheduler.close());
   const connection = await connect(scheduler.address);
   const { columns: _, ...earlier } = registration("w") as Record<string, unknown>;
-  connection.send({ ...earlier, ...wish });
+  connection.send({ ...earlier, ...request });
   await connection.read();
-  const told: unknown[] = [];
+  const reported: unknown[] = [];
   const stream = new Stream(connection, {
-    onBatch: (batch) => void told.push(...batch.map((one) => one.get("op"))),
+    onBatch: (batch) => void reported.push(...batch.map((one) => one.get("op"))),
   });
   stream.send([{ op: "worker-status-change", status: "running", stimulus_id: "w" }]);
   const client = await connect(scheduler.address);
@@ -54,5 +54,5 @@ it.each([
   await client.read();
   const graph = outlineGraph(["f-0"]);
   new Stream(client, { onBatch() {} }).send([{ op: "update-graph", graph, sequence: 0, keys: [] }]);
-  await expect.poll(() => told).toEqual(["task-template", op]);
+  await expect.poll(() => reported).toEqual(["task-template", op]);
 });

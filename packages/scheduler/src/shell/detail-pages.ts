@@ -105,13 +105,13 @@ async function logOf({ pool }: Shell, address: string, isOurs: boolean): Promise
 }
 
 /** Parses Dask's [level, "time - logger - LEVEL - text"]. Python workers log in local time. */
-function line(said: WireValue, isUtc: boolean): Notice[] {
-  if (!Array.isArray(said) || typeof said[1] !== "string") return [];
-  const parts = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d),(\d{3}) - (?:\S+ - [A-Z]+ - )?/.exec(said[1]);
+function line(value: WireValue, isUtc: boolean): Notice[] {
+  if (!Array.isArray(value) || typeof value[1] !== "string") return [];
+  const parts = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d),(\d{3}) - (?:\S+ - [A-Z]+ - )?/.exec(value[1]);
   const time = parts === null ? null : `${parts[1]}T${parts[2]}.${parts[3]}${isUtc ? "Z" : ""}`;
-  const text = said[1].slice(parts?.[0].length ?? 0);
+  const text = value[1].slice(parts?.[0].length ?? 0);
   return [
-    { atMs: time === null ? 0 : Date.parse(time), level: String(said[0]).toLowerCase(), text },
+    { atMs: time === null ? 0 : Date.parse(time), level: String(value[0]).toLowerCase(), text },
   ];
 }
 

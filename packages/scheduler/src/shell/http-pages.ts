@@ -84,16 +84,16 @@ function json(make: (query: URLSearchParams) => object | Promise<object>): Page 
   return {
     contentType: "application/json",
     body(query) {
-      const question = String(query);
-      const known = answers.get(question);
+      const queryText = String(query);
+      const known = answers.get(queryText);
       if (known !== undefined) return known;
       const begunMs = performance.now();
       const made = answer(query);
-      answers.set(question, made);
+      answers.set(queryText, made);
       const forget = () => {
         const { statusAgeMs, statusAgeMaxMs, answerShare } = shellLimits;
         const ageMs = Math.max(statusAgeMs, (performance.now() - begunMs) / answerShare);
-        setTimeout(() => answers.delete(question), Math.min(ageMs, statusAgeMaxMs)).unref();
+        setTimeout(() => answers.delete(queryText), Math.min(ageMs, statusAgeMaxMs)).unref();
       };
       made.then(forget, forget);
       return made;

@@ -17,7 +17,7 @@ export function watchIdleness(options: IdleWatchOptions): () => void {
   let seen = activity();
   /** The time of the first check that found no activity. The exact start of idleness is unknown. */
   let sinceMs: number | null = null;
-  const look = () => {
+  const checkIdle = () => {
     const nowMs = performance.now();
     const quiet = activity() === seen && !hasWork();
     seen = activity();
@@ -26,7 +26,7 @@ export function watchIdleness(options: IdleWatchOptions): () => void {
     clearInterval(timer);
     onIdle();
   };
-  const everyMs = Math.min(idleTimeoutMs / 4, shellLimits.idleLookMaxMs);
-  const timer = setInterval(look, everyMs);
+  const everyMs = Math.min(idleTimeoutMs / 4, shellLimits.idleCheckMaxMs);
+  const timer = setInterval(checkIdle, everyMs);
   return () => clearInterval(timer);
 }

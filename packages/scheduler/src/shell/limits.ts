@@ -82,5 +82,5 @@ export const shellLimits = Object.freeze({
   /** The longest time for which a JSON response is cached. */
   statusAgeMaxMs: 1_000,
   /** The maximum interval between idle checks. */
-  idleLookMaxMs: 60_000,
+  idleCheckMaxMs: 60_000,
 });

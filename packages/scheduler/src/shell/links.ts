@@ -236,7 +236,7 @@ function isKey(value: unknown): value is WireKey {
 // accepts it even while the worker is busy or suspended.
 
 /** Error codes which show that the machine is unreachable, or that nothing listens on the port. */
-const telling = new Set([
+const conclusiveErrors = new Set([
   "ECONNREFUSED",
   "ECONNRESET",
   "EHOSTDOWN",
@@ -256,7 +256,7 @@ export function whyUnreachable(address: string): Promise<string | null> {
     socket.once("connect", () => resolve(null));
     socket.once("timeout", () => resolve(`no answer within ${timeoutMs / 1000} s`));
     socket.on("error", ({ code = "", message }: NodeJS.ErrnoException) => {
-      resolve(telling.has(code) ? message : null);
+      resolve(conclusiveErrors.has(code) ? message : null);
     });
   }).finally(() => socket.destroy());
 }

@@ -226,8 +226,8 @@ function feed(
   { setup, interval }: Request<"feed">,
   context: RpcContext,
 ): RpcReply {
-  const wish = setup instanceof Uint8Array ? (shell.pickles?.progressWish(setup) ?? null) : null;
-  if (wish === null) {
+  const request = setup instanceof Uint8Array ? (shell.pickles?.progressWish(setup) ?? null) : null;
+  if (request === null) {
     throw new NeedsPythonError(
       "feed",
       "only dask's own progress bars are answered; run a function on the workers with client.run, or " +
@@ -236,7 +236,7 @@ function feed(
   }
   const { feedMinMs, feedMaxMs } = shellLimits;
   const everyMs = Math.min(Math.max(durationMs(interval) ?? 1_000, feedMinMs), feedMaxMs);
-  const keys = wish.keys.map((key) => taskKey(key));
-  shell.feeds.begin({ ...wish, keys, everyMs }, context.takeOver());
+  const keys = request.keys.map((key) => taskKey(key));
+  shell.feeds.begin({ ...request, keys, everyMs }, context.takeOver());
   return null;
 }

@@ -20,11 +20,11 @@ export async function addPlugin(
   if (change !== "added") return new Map();
   const { name, plugin } = request;
   if (request.op === "register_worker_plugin") {
-    return tell(shell, { op: "plugin-add", plugin, name }, context);
+    return sendToWorkers(shell, { op: "plugin-add", plugin, name }, context);
   }
   // Nannies that are still starting got the old plugin list, so wait until they can receive this one.
   await shell.nannies.allStarted(context.signal);
-  return tell(shell, { op: "plugin_add", plugin, name }, context, true);
+  return sendToWorkers(shell, { op: "plugin_add", plugin, name }, context, true);
 }
 
 export async function dropPlugin(
@@ -35,11 +35,11 @@ export async function dropPlugin(
   await park(shell, request, context);
   const { name } = request;
   return request.op === "unregister_worker_plugin"
-    ? tell(shell, { op: "plugin-remove", name }, context)
-    : tell(shell, { op: "plugin_remove", name }, context, true);
+    ? sendToWorkers(shell, { op: "plugin-remove", name }, context)
+    : sendToWorkers(shell, { op: "plugin_remove", name }, context, true);
 }
 
-function tell(
+function sendToWorkers(
   shell: ShellContext,
   message: { op: string; name: string; plugin?: Uint8Array },
   { signal }: RpcContext,

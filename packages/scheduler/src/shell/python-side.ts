@@ -5,7 +5,7 @@ import type { RpcPool, RpcReply } from "@acme/comm";
 import type {
   PayloadHeader,
   PlacedShuffle,
-  ProgressWish,
+  ProgressRequest,
   Serialized,
   SpreadPlugin,
   UnfoldedGraph,
@@ -24,7 +24,7 @@ export interface PythonPickles {
   /** Recognizes the function that Dask runs on the scheduler to start a performance report. */
   asksMonitorCount(pickled: Uint8Array): boolean;
   /** Extracts the request of a Dask progress bar, or returns null for any other function. */
-  progressWish(setup: Uint8Array): ProgressWish | null;
+  progressWish(setup: Uint8Array): ProgressRequest | null;
   /** Extracts the file from an upload plugin, or returns null for any other plugin. */
   uploadedFile(plugin: Uint8Array): UploadedFile | null;
   /** Converts a scheduler plugin that only acts on workers, or returns null for any other plugin. */

@@ -229,11 +229,11 @@ it("notifies acme clients of shutdown, and only disconnects Python clients", asy
   };
   const [ours, python] = [await client(1), await client(undefined)];
   await scheduler.close();
-  const told = async (connection: Connection) => {
+  const reported = async (connection: Connection) => {
     await connection.closed;
     const messages: unknown[] = [];
     while (connection.unreadCount > 0) messages.push(...ops(await connection.read()));
     return messages;
   };
-  expect([await told(ours), await told(python)]).toEqual([["stream-closed"], []]);
+  expect([await reported(ours), await reported(python)]).toEqual([["stream-closed"], []]);
 });

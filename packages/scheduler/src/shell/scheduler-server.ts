@@ -40,8 +40,8 @@ import { Links, whyUnreachable } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
 import { errorEncoder, messageOf } from "./python-replies.js";
+import { PythonRequests } from "./python-requests.js";
 import type { MakePythonSide, PythonPickles, PythonSide } from "./python-side.js";
-import { Questions } from "./questions.js";
 import { Recordings } from "./recordings.js";
 import { requestHandlers } from "./requests.js";
 import { ownVersions, type ShellContext } from "./shell-context.js";
@@ -190,7 +190,7 @@ class RunningScheduler implements SchedulerServer {
   #measuredMs = 0;
   #closing: Promise<void> | undefined;
   #unwatch: () => void = () => {};
-  readonly #questions: Questions;
+  readonly #pythonRequests: PythonRequests;
 
   constructor(options: SchedulerServerOptions, { pythonSide, pickles, onLog }: SchedulerParts) {
     this.#options = options;
@@ -204,7 +204,7 @@ class RunningScheduler implements SchedulerServer {
       pool: this.#pool,
       uploads: this.#uploads,
       pythonWorkers: () => pythonWorkers({ state: this.#state }),
-      workerTimes: () => this.#state.questions.workerTimes,
+      workerTimes: () => this.#state.pythonRequests.workerTimes,
       about: () => ({ id: this.id, address: this.address }),
     });
     const workerPlugins = this.#foreign?.workerPlugins ?? new Map();
@@ -229,7 +229,7 @@ class RunningScheduler implements SchedulerServer {
       onPeerGone: (address) => this.#pool.forget(address),
     });
     this.#scattered = new Scattered(this.#pool, post);
-    this.#questions = new Questions(this.#foreign, post);
+    this.#pythonRequests = new PythonRequests(this.#foreign, post);
     this.#feeds = new Feeds(post);
   }
 
@@ -356,15 +356,15 @@ class RunningScheduler implements SchedulerServer {
   #send(out: Outbox): void {
     for (const reply of out.replies) this.#replies.answer(reply);
     this.#links.sendAll(out.links);
-    this.#workerWatch.tell();
+    this.#workerWatch.sendProgress();
     for (const { link, reason } of out.close) this.#links.close(link, reason);
     for (const transfer of out.transfers) void this.#scattered.carryOut(transfer);
     for (const call of out.calls) void this.#call(call);
     for (const probe of out.probes) void this.#probe(probe);
-    for (const questionId of out.abandoned) this.#questions.abandon(questionId);
-    for (const question of out.questions) void this.#questions.carryOut(question);
-    this.#feeds.tell(out.progress);
-    if (out.asksHelper) void this.#questions.askHelper();
+    for (const pythonRequestId of out.abandoned) this.#pythonRequests.abandon(pythonRequestId);
+    for (const request of out.pythonRequests) void this.#pythonRequests.carryOut(request);
+    this.#feeds.sendProgress(out.progress);
+    if (out.asksHelper) void this.#pythonRequests.askHelper();
     for (const entry of out.log) {
       if (entry.level === "warn") this.#warn(entry);
       else logCore(this.#logger, entry);
@@ -406,7 +406,7 @@ class RunningScheduler implements SchedulerServer {
   /** @param whoWaits - the peers that should wait for a new scheduler. The others are told to close. */
   async #shutDown(end: SchedulerEnd, whoWaits: "nobody" | "clients" | "everybody"): Promise<void> {
     this.#unwatch();
-    this.#questions.close();
+    this.#pythonRequests.close();
     this.#loop.stop();
     const locksAreHeld = whoWaits !== "nobody" && view.locksAreHeld(this.#state);
     this.#replies.rejectAll(end.reason);

@@ -23,24 +23,24 @@ export type ToSchedulerThread = { type: "close"; reason: string; mayReturn: bool
 /** If `tellsLog` is true, log records go to the host instead of stderr. */
 export type SchedulerThreadData = SchedulerServerOptions & { readonly tellsLog: boolean };
 
-const tell = (message: FromSchedulerThread): void => parentPort?.postMessage(message);
+const post = (message: FromSchedulerThread): void => parentPort?.postMessage(message);
 
 async function main({ tellsLog, ...options }: SchedulerThreadData): Promise<void> {
   try {
     const server = await startScheduler(options, {
       pythonSide: (parts) => new PythonGraphs(parts, options.python),
       pickles: schedulerPickles,
-      onLog: tellsLog ? (record) => tell({ type: "log", record }) : undefined,
+      onLog: tellsLog ? (record) => post({ type: "log", record }) : undefined,
     });
     const { id, address, addresses, httpPort, httpHost, httpToken, place } = server;
     parentPort?.on("message", ({ reason, mayReturn }: ToSchedulerThread) => {
       void server.close(reason, { mayReturn });
     });
-    tell({ type: "listening", id, address, addresses, httpPort, httpHost, httpToken, place });
+    post({ type: "listening", id, address, addresses, httpPort, httpHost, httpToken, place });
     const { reason, error, locksAreHeld = false } = await server.ended;
-    tell({ type: "ended", reason, failed: error !== undefined, locksAreHeld });
+    post({ type: "ended", reason, failed: error !== undefined, locksAreHeld });
   } catch (error) {
-    tell({ type: "start-failed", error: error as Error });
+    post({ type: "start-failed", error: error as Error });
   }
   parentPort?.close();
 }

@@ -6,7 +6,7 @@ import { type Outbox, type SchedulerEvent, type SchedulerState, view } from "../
 import { shellLimits } from "./limits.js";
 import { PythonNamedError } from "./python-replies.js";
 
-type WatchWish = Extract<SchedulerEvent, { type: "watched" }>["wish"];
+type WatchRequest = Extract<SchedulerEvent, { type: "watched" }>["request"];
 
 /** The connections that receive progress reports. */
 export class Feeds {
@@ -18,11 +18,11 @@ export class Feeds {
     this.#post = post;
   }
 
-  begin(wish: WatchWish, connection: Connection): void {
+  begin(request: WatchRequest, connection: Connection): void {
     this.#last += 1;
     const watchId = this.#last;
     this.#open.set(watchId, connection);
-    this.#post({ type: "watched", watchId, wish });
+    this.#post({ type: "watched", watchId, request });
     void connection.closed.then(() => {
       if (this.#open.delete(watchId)) this.#post({ type: "unwatched", watchId });
     });
@@ -30,7 +30,7 @@ export class Feeds {
     void connection.read().catch(() => {});
   }
 
-  tell(reports: Outbox["progress"]): void {
+  sendProgress(reports: Outbox["progress"]): void {
     for (const { watchId, report } of reports) {
       const connection = this.#open.get(watchId);
       if (connection?.isOpen) connection.send(report);
@@ -45,7 +45,7 @@ export class WorkerWatch {
   readonly #whereabouts: () => view.Whereabouts;
   readonly #watchers = new Set<Connection>();
   /** The workers as last reported to the watchers. */
-  #told: ReturnType<WorkerWatch["present"]> = new Map();
+  #reportedWorkers: ReturnType<WorkerWatch["present"]> = new Map();
   #version = -1;
 
   constructor(state: SchedulerState, whereabouts: () => view.Whereabouts) {
@@ -58,8 +58,8 @@ export class WorkerWatch {
       throw new PythonNamedError("RuntimeError", "too many clients are watching the workers");
     }
     // Bring the existing watchers up to date first, so that all share the same baseline.
-    this.tell();
-    if (this.#watchers.size === 0) this.#told = this.present();
+    this.sendProgress();
+    if (this.#watchers.size === 0) this.#reportedWorkers = this.present();
     this.#version = this.#state.workersVersion;
     this.#watchers.add(connection);
     void connection.closed.then(() => this.#watchers.delete(connection));
@@ -69,21 +69,21 @@ export class WorkerWatch {
   }
 
   /** Sends worker changes to the watchers after each step. Returns at once if there is nothing to send. */
-  tell(): void {
+  sendProgress(): void {
     if (this.#watchers.size === 0 || this.#version === this.#state.workersVersion) return;
     this.#version = this.#state.workersVersion;
     const present = this.present();
     const news: News[] = [];
-    for (const [address, worker] of this.#told) {
+    for (const [address, worker] of this.#reportedWorkers) {
       if (present.get(address) !== worker) news.push(["remove", address]);
     }
     for (const [address, worker] of present) {
-      if (this.#told.get(address) === worker) continue;
+      if (this.#reportedWorkers.get(address) === worker) continue;
       const identity = view.workerIdentity(worker);
       forgetNumbers(identity);
       news.push(["add", { workers: new Map([[address, identity]]) }]);
     }
-    this.#told = present;
+    this.#reportedWorkers = present;
     if (news.length === 0) return;
     for (const connection of this.#watchers) if (connection.isOpen) connection.send(news);
   }

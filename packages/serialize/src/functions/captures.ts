@@ -45,7 +45,7 @@ const viteNames: ReadonlySet<string> = new Set([
   "__vite_ssr_dynamic_import__",
 ]);
 
-interface Question extends Reached {
+interface CaptureQuery extends Reached {
   readonly free: FreeVariables;
   readonly captures: Captures;
 }
@@ -57,8 +57,8 @@ export function resolveCaptures(reached: Reached, free: FreeVariables): Captures
   return captures;
 }
 
-function resolveName(name: string, question: Question): void {
-  const { located, captures } = question;
+function resolveName(name: string, query: CaptureQuery): void {
+  const { located, captures } = query;
   const binding = findBinding(located.around, name);
   // `exports` is captured: compilers read exported variables through it.
   const ofModule = binding === undefined || isViteParameter(binding, located.around);
@@ -72,9 +72,9 @@ function resolveName(name: string, question: Question): void {
     captures.imports.push(record);
     return;
   }
-  const variables = holderOf(name, question);
-  if (variables === undefined) resolveUnheld(name, question);
-  else captureValue(name, binding, variables, question);
+  const variables = holderOf(name, query);
+  if (variables === undefined) resolveUnheld(name, query);
+  else captureValue(name, binding, variables, query);
 }
 
 /** True for a parameter of the function that vite puts around a module. */
@@ -87,7 +87,7 @@ function isViteParameter({ kind, node }: Declaration, around: readonly AnyNode[]
 }
 
 /** Returns the innermost scope that holds a name. The global object counts only in interactive programs. */
-function holderOf(name: string, { located }: Question): Record<string, unknown> | undefined {
+function holderOf(name: string, { located }: CaptureQuery): Record<string, unknown> | undefined {
   const innermost = located.scopes.find(
     ({ kind, variables }) => !kind.startsWith("Global") && Object.hasOwn(variables, name),
   );
@@ -101,23 +101,23 @@ function isInteractive(url: string): boolean {
   return /^(REPL\d*|\[eval\d*\]|\[stdin\]|evalmachine)/.test(url);
 }
 
-function resolveUnheld(name: string, question: Question): void {
+function resolveUnheld(name: string, query: CaptureQuery): void {
   if (globalNames.has(name)) return;
-  if (moduleNames.has(name) && !question.located.script.isModule) {
-    question.captures.provided.push(name);
+  if (moduleNames.has(name) && !query.located.script.isModule) {
+    query.captures.provided.push(name);
     return;
   }
   if (isOwnGlobal(name)) {
     throw cannotBeSent(
-      question,
+      query,
       "USER_GLOBAL",
       `it uses the global variable '${name}', which this program defined on globalThis`,
       `workers do not have it: pass '${name}' as an argument, or import it from a module`,
     );
   }
-  if (name in globalThis || question.free.typeofOnly.has(name)) return;
+  if (name in globalThis || query.free.typeofOnly.has(name)) return;
   throw cannotBeSent(
-    question,
+    query,
     "UNRESOLVED",
     `it uses the variable '${name}', which has no value here: undeclared or optimised away`,
     `declare or import '${name}' in the module of the function`,
@@ -138,22 +138,22 @@ function captureValue(
   name: string,
   binding: Declaration | undefined,
   variables: Record<string, unknown>,
-  question: Question,
+  query: CaptureQuery,
 ): void {
-  const { located, captures, free } = question;
+  const { located, captures, free } = query;
   const isConstant = isConstantIn(located.around[0], name, binding);
   let value: unknown;
   try {
     value = variables[name];
   } catch {
-    throw notInitialised(name, question);
+    throw notInitialised(name, query);
   }
   if (value === undefined && mustHaveValue(binding, isConstant)) {
-    throw notInitialised(name, question);
+    throw notInitialised(name, query);
   }
   const initialiser = isConstant ? recreatedFrom(value, binding) : undefined;
   if (initialiser !== undefined) {
-    if (isTooLarge(value)) refuseChanged(name, initialiser, question);
+    if (isTooLarge(value)) refuseChanged(name, initialiser, query);
     captures.recreated.push({ name, initialiser });
     return;
   }
@@ -186,9 +186,9 @@ function mustHaveValue(binding: Declaration | undefined, isConstant: boolean): b
   return /^(Arrow)?Function|^(Class|Object|Array|New|Template)|^Literal$/.test(init.type);
 }
 
-function notInitialised(name: string, question: Question): FunctionShipError {
+function notInitialised(name: string, query: CaptureQuery): FunctionShipError {
   return cannotBeSent(
-    question,
+    query,
     "NOT_INITIALISED",
     `it uses '${name}', which is not initialised yet at this point of the program`,
     `send the function after the declaration of '${name}' has run`,

@@ -84,9 +84,9 @@ function changedBy(name: keyof typeof files, text: string): string[] {
   for (const fn of Object.keys(before)) expect(after[fn]?.[1]).toBe(before[fn]?.[1]);
   const changed = Object.keys(before).filter((fn) => before[fn]?.[0] !== after[fn]?.[0]);
   const packed = (of: typeof before, fn: string) => [Buffer.from(of[fn]?.[2] ?? "", "base64")];
-  const told = name.endsWith("package.json") ? [] : [`${join(folder, name)} was edited`];
+  const reported = name.endsWith("package.json") ? [] : [`${join(folder, name)} was edited`];
   for (const fn of changed)
-    expect(codeChanges(packed(before, fn), packed(after, fn))).toEqual(told);
+    expect(codeChanges(packed(before, fn), packed(after, fn))).toEqual(reported);
   return changed;
 }
 

@@ -11,7 +11,7 @@ const state = { count: 0, list: [] as number[] };
 const memo = new Map<number, number>();
 const table: Record<number, number> = {};
 const logger = { add: (x: number) => x };
-const toldOf = async (fn: (...args: never[]) => unknown) =>
+const warningsOf = async (fn: (...args: never[]) => unknown) =>
   (await packFunction(fn)).warnings.map(({ message }) => /captured (\w+ '\w+')/.exec(message)?.[1]);
 
 test.each<[string, (i: number, x: number) => unknown, string]>([
@@ -79,7 +79,7 @@ test.each<[string, (i: number, x: number) => unknown, string]>([
     "array 'list'",
   ],
 ])("reported: %s", async (_, fn, what) => {
-  expect(await toldOf(fn)).toEqual([what]);
+  expect(await warningsOf(fn)).toEqual([what]);
 });
 
 test.each<[string, (i: number, x: number) => unknown]>([
@@ -138,5 +138,5 @@ test.each<[string, (i: number, x: number) => unknown]>([
   ["a method of its own", (_, x) => logger.add(x)],
   ["only reading", (i) => list.length + image.subarray(i).length + [...seen].length],
 ])("not reported: %s", async (_, fn) => {
-  expect(await toldOf(fn)).toEqual([]);
+  expect(await warningsOf(fn)).toEqual([]);
 });

@@ -103,38 +103,38 @@ function standsAlone(text: string): boolean {
 }
 
 test("detects other uses of the surrounding code", () => {
-  const look = (text: string, strict = true) => {
+  const analyze = (text: string, strict = true) => {
     const parsed = parseFunctionText(text);
     if (parsed === undefined) throw new Error(text);
     return freeVariables(parsed.node, strict);
   };
-  expect(look("() => this").outerThis).toHaveLength(1);
-  expect(look("function () { return () => this; }")).toMatchObject({
+  expect(analyze("() => this").outerThis).toHaveLength(1);
+  expect(analyze("function () { return () => this; }")).toMatchObject({
     usesOwnThis: true,
     outerThis: [],
   });
-  expect(look("() => function () { return this; }")).toMatchObject({
+  expect(analyze("() => function () { return this; }")).toMatchObject({
     usesOwnThis: false,
     outerThis: [],
   });
-  expect(look("m() { return super.m(); }").usesSuper).toBe(true);
-  expect(look("() => ({ m() { return super.m(); } })").usesSuper).toBe(false);
-  expect(look("() => class extends A { m() { return super.m(); } }").usesSuper).toBe(false);
-  expect(look("() => eval('a')").usesEval).toBe(true);
-  expect(look("(eval_) => eval_('a')").usesEval).toBe(false);
-  expect([...look("(o) => #x in o").privateNames]).toEqual(["#x"]);
-  expect([...look("() => class { #x; m() { return this.#x + this.#y; } }").privateNames]).toEqual([
-    "#y",
-  ]);
-  expect(look("() => arguments").usesOuterArguments).toBe(true);
-  expect([...look("() => { a = 1; b++; [c] = d; }").assigned].sort()).toEqual(["a", "b", "c"]);
-  expect([...look("() => typeof a + typeof b + b").typeofOnly]).toEqual(["a"]);
-  const { members } = look("() => { a.x = a.y(); b.z(b); c[d.e]; { let f = 1; f.g; } }");
+  expect(analyze("m() { return super.m(); }").usesSuper).toBe(true);
+  expect(analyze("() => ({ m() { return super.m(); } })").usesSuper).toBe(false);
+  expect(analyze("() => class extends A { m() { return super.m(); } }").usesSuper).toBe(false);
+  expect(analyze("() => eval('a')").usesEval).toBe(true);
+  expect(analyze("(eval_) => eval_('a')").usesEval).toBe(false);
+  expect([...analyze("(o) => #x in o").privateNames]).toEqual(["#x"]);
+  expect([
+    ...analyze("() => class { #x; m() { return this.#x + this.#y; } }").privateNames,
+  ]).toEqual(["#y"]);
+  expect(analyze("() => arguments").usesOuterArguments).toBe(true);
+  expect([...analyze("() => { a = 1; b++; [c] = d; }").assigned].sort()).toEqual(["a", "b", "c"]);
+  expect([...analyze("() => typeof a + typeof b + b").typeofOnly]).toEqual(["a"]);
+  const { members } = analyze("() => { a.x = a.y(); b.z(b); c[d.e]; { let f = 1; f.g; } }");
   expect([...members].map(([name, keys]) => [name, ...keys])).toEqual([
     ["a", "x", "y"],
     ["d", "e"],
   ]);
-  expect([...look("class A { static x = early; y = late; }").eager]).toEqual(["early"]);
-  expect([...look("() => { with (o) { p; } }", false).typeofOnly]).toEqual(["p"]);
-  expect([...look("() => { { function f() {} } return f; }", false).names]).toEqual([]);
+  expect([...analyze("class A { static x = early; y = late; }").eager]).toEqual(["early"]);
+  expect([...analyze("() => { with (o) { p; } }", false).typeofOnly]).toEqual(["p"]);
+  expect([...analyze("() => { { function f() {} } return f; }", false).names]).toEqual([]);
 });

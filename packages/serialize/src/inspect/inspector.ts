@@ -406,17 +406,17 @@ function scriptText(fn: object): string | undefined {
   return typeof text === "string" ? text : undefined;
 }
 
-function asked<T>(fn: object, question: (v8: Natives) => T): T | undefined {
+function asked<T>(fn: object, query: (v8: Natives) => T): T | undefined {
   // V8 aborts the process if these intrinsics receive a function that has no script.
   if (isNativeText(Function.prototype.toString.call(fn))) return undefined;
   if (isRefused) return undefined;
   natives ??= compileNatives();
   try {
-    return natives && question(natives);
+    return natives && query(natives);
   } catch {
     // V8 discards unused bytecode, and cannot recompile it without the natives syntax flag.
     natives = compileNatives();
-    return natives && question(natives);
+    return natives && query(natives);
   }
 }
 

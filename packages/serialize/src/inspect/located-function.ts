@@ -163,17 +163,17 @@ export function isPlatformCode(fn: object): boolean {
 }
 
 /** The properties of a class that decide whether its instances can be serialized. */
-interface ClassFacts {
+interface ClassInfo {
   /** Whether the class is native or part of Node. */
   readonly builtin: boolean;
   /** Name of one private instance member, such as `#pool`. */
   readonly privateMember: string | undefined;
 }
 
-const known = new WeakMap<object, ClassFacts>();
+const known = new WeakMap<object, ClassInfo>();
 
 /** Facts about a class or constructor function, kept per class. */
-export function classFacts(kind: object): ClassFacts {
+export function classInfoOf(kind: object): ClassInfo {
   return getOrInsert(known, kind, () => {
     const text = Function.prototype.toString.call(kind);
     const builtin = isNativeText(text) || isInsideNode(kind);

@@ -23,7 +23,7 @@ export const areStoredModules = (sent: unknown): sent is [string, StoredModules[
   Array.isArray(sent) && typeof sent[0] === "string" && areVersions(sent[1]);
 
 /** Sends a source to the module hooks. Undefined until they are installed. */
-let tellHooks: ((path: string, bytes: Uint8Array) => void) | undefined;
+let sendToHooks: ((path: string, bytes: Uint8Array) => void) | undefined;
 
 /**
  * Makes this thread load the given modules from their stored copies. If a copy is missing or damaged, the
@@ -41,10 +41,10 @@ export function useStoredModules({ folder, modules }: StoredModules): void {
     const bytes = orElse(() => fs.readFileSync(join(folder, sha256)), undefined);
     if (bytes === undefined || hash("sha256", bytes) !== sha256) continue;
     expectVersion(path, sha256);
-    tellHooks ??= installHooks();
+    sendToHooks ??= installHooks();
     // Node identifies a symlinked module by its real path.
     for (const known of new Set([path, orElse(() => fs.realpathSync(path), path)])) {
-      if (!storedTexts.has(known)) tellHooks(known, bytes);
+      if (!storedTexts.has(known)) sendToHooks(known, bytes);
       storedTexts.set(known, bytes);
     }
   }
@@ -59,7 +59,7 @@ interface Loader {
 
 const loader = Module as unknown as Loader;
 
-function installHooks(): NonNullable<typeof tellHooks> {
+function installHooks(): NonNullable<typeof sendToHooks> {
   patchRequire();
   if (loader.registerHooks !== undefined) {
     loader.registerHooks({ resolve: resolveStored, load: loadStored });

@@ -10,7 +10,7 @@ import {
   isObjectPrototype,
   ownBuiltin,
 } from "../inspect/builtins.js";
-import { classFacts } from "../inspect/located-function.js";
+import { classInfoOf } from "../inspect/located-function.js";
 import type { FunctionShipError, ShipErrorCode, Step } from "../ship-error.js";
 import type { BufferCollector } from "./buffers.js";
 import { customEncoding } from "./classes.js";
@@ -301,7 +301,7 @@ export function unreadable(
   for (const kind of constructorsOf(value)) {
     const builtin = builtinReference(kind);
     if (builtin !== undefined && isDataBase(builtin)) return undefined;
-    const { builtin: isBuiltin, privateMember } = classFacts(kind);
+    const { builtin: isBuiltin, privateMember } = classInfoOf(kind);
     if (builtin !== undefined || isBuiltin) return { kind, privateMember: undefined };
     if (privateMember !== undefined) return { kind, privateMember };
   }

@@ -183,8 +183,8 @@ export class GraphEncoder implements ValueWalk {
   /** Returns an error that includes the current path. */
   refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError {
     const { isResult = false } = this.#options;
-    const said = typeof advice === "string" ? { given: advice, returned: advice } : advice;
-    const hint = isResult ? said.returned : said.given;
+    const adviceTexts = typeof advice === "string" ? { given: advice, returned: advice } : advice;
+    const hint = isResult ? adviceTexts.returned : adviceTexts.given;
     return new FunctionShipError(code, { what, hint, path: describePath(this.#path) });
   }
 

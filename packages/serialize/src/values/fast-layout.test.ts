@@ -4,10 +4,10 @@ import { expect, it } from "vitest";
 import { decodeValue, encodeValue } from "../index.js";
 import { withFastLayout } from "./fast-layout.js";
 
-function v8Says(question: string, value: unknown): boolean {
+function v8Check(query: string, value: unknown): boolean {
   setFlagsFromString("--allow-natives-syntax");
   try {
-    return new Function("value", `return %${question}(value)`)(value);
+    return new Function("value", `return %${query}(value)`)(value);
   } finally {
     setFlagsFromString("--no-allow-natives-syntax");
   }
@@ -28,7 +28,7 @@ it.each([
 ])("lays out parameters in %s", async (name, beside) => {
   const sent = { beside, samples: Array(5_000).fill(0.5), model: parameters(name) };
   const got = await shipped(sent);
-  expect(v8Says("HasFastProperties", got.model)).toBe(true);
+  expect(v8Check("HasFastProperties", got.model)).toBe(true);
   expect(got).toStrictEqual(sent);
   expect(Object.keys(got.model)).toEqual(Object.keys(sent.model));
 });
@@ -43,5 +43,5 @@ it("preserves the identity of shared objects", async () => {
 it("leaves the layout of a list of numbers", () => {
   const trees = Array.from({ length: 5_000 }, () => JSON.parse('["text", {}, [0.5, 1.5]]'));
   for (const tree of trees) withFastLayout(tree, 100);
-  expect(v8Says("HasDoubleElements", trees.at(-1)[2])).toBe(true);
+  expect(v8Check("HasDoubleElements", trees.at(-1)[2])).toBe(true);
 });

@@ -242,9 +242,9 @@ export function settingsOf(value: object): { kind: Maker; args: readonly unknown
   const prototype: unknown = Object.getPrototypeOf(value);
   const kind = (prototype as { constructor?: Maker } | null)?.constructor;
   const own = (value as { [settingsKey]?: () => readonly unknown[] })[settingsKey];
-  const tell = typeof own === "function" ? () => own.call(value) : settings.get(kind);
-  if (tell === undefined || kind?.prototype !== prototype) return undefined;
-  return { kind: kind as Maker, args: tell(value as never) };
+  const describe = typeof own === "function" ? () => own.call(value) : settings.get(kind);
+  if (describe === undefined || kind?.prototype !== prototype) return undefined;
+  return { kind: kind as Maker, args: describe(value as never) };
 }
 
 /** One own property; accessors are read once, as a copy of the object would. */

@@ -15,9 +15,9 @@ export function connected(core: Core, event: Extract<WorkerEvent, { type: "conne
   if (event.link <= state.lastLink) return;
   if (state.link !== null) giveUpUnstarted(core);
   const again = state.lastLink >= 0;
-  if (state.untoldLoss !== null) {
-    log(core, "warn", "Reconnected after losing the scheduler", { reason: state.untoldLoss });
-    state.untoldLoss = null;
+  if (state.unloggedLoss !== null) {
+    log(core, "warn", "Reconnected after losing the scheduler", { reason: state.unloggedLoss });
+    state.unloggedLoss = null;
   }
   // Free failed tasks. Errors are not part of the registration, so the scheduler does not know about them.
   for (const task of [...state.erred]) freeTask(core, task);
@@ -61,7 +61,7 @@ function dropLink(core: Core, reason: string): void {
     leaveLost(core, "unreachable", `The scheduler is gone: ${reason}`);
     return;
   }
-  state.untoldLoss = reason;
+  state.unloggedLoss = reason;
   giveUpUnstarted(core);
 }
 
@@ -69,14 +69,14 @@ function dropLink(core: Core, reason: string): void {
  * Logs the loss of the scheduler after a delay, unless the worker is leaving. When a local cluster shuts
  * down, workers lose the scheduler just before they are told to exit, and that should not cause a warning.
  */
-export function tellLoss(core: Core): void {
+export function logSchedulerLoss(core: Core): void {
   const { state } = core;
-  if (state.untoldLoss === null || state.disconnectedAtMs === null) return;
-  if (core.nowMs < state.disconnectedAtMs + state.limits.tellLossMs) return;
+  if (state.unloggedLoss === null || state.disconnectedAtMs === null) return;
+  if (core.nowMs < state.disconnectedAtMs + state.limits.logLossDelayMs) return;
   if (state.leaveAtMs === null) {
-    log(core, "warn", "The scheduler is gone", { reason: state.untoldLoss });
+    log(core, "warn", "The scheduler is gone", { reason: state.unloggedLoss });
   }
-  state.untoldLoss = null;
+  state.unloggedLoss = null;
 }
 
 // Keeps only values and running tasks, which the next registration reports. Everything else is dropped,

@@ -160,7 +160,7 @@ export function addHolders(core: Core, task: Task, holders: readonly string[]): 
 
 /** Replaces the holders of a key with the scheduler's current list. */
 export function replaceHolders(core: Core, task: Task, holders: readonly string[]): void {
-  const looksForIt = task.state === "fetch" || task.state === "missing";
+  const isWanted = task.state === "fetch" || task.state === "missing";
   if (task.state === "fetch") leaveFetch(core, task);
   task.whoHas = null;
   const others = new Set(holders as readonly WorkerAddress[]);
@@ -168,7 +168,7 @@ export function replaceHolders(core: Core, task: Task, holders: readonly string[
   if (others.size > 0) task.whoHas = others;
   if (task.state === "fetch") enterFetch(core, task);
   const found = task.whoHas !== null;
-  if (looksForIt && found !== (task.state === "fetch")) release(core, task);
+  if (isWanted && found !== (task.state === "fetch")) release(core, task);
 }
 
 function denyReplica(core: Core, task: Task): void {

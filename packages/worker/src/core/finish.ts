@@ -201,7 +201,7 @@ export function noteMove(
   if (during === undefined) return;
   if (task !== null) task.waits ??= [];
   const moves = task?.waits ?? core.state.writes;
-  if (moves.length >= core.state.limits.movesTold) return;
+  if (moves.length >= core.state.limits.maxReportedTimings) return;
   const entry = startStop(action, during);
   if (source !== undefined) entry.set("source", source);
   moves.push(entry);

@@ -81,7 +81,7 @@ export class WorkerState {
   acme = false;
   disconnectedAtMs: number | null = null;
   /** Why the scheduler was lost, until that has been logged. */
-  untoldLoss: string | null = null;
+  unloggedLoss: string | null = null;
   /** The deadline for leaving. */
   leaveAtMs: number | null = null;
   /** Whether the scheduler no longer needs this worker's values, so that only running tasks delay the exit. */
@@ -221,7 +221,12 @@ export const newStory = (size: number): Story => ({ entries: [], size, written: 
  * Records a transition, overwriting the oldest if the buffer is full. Entries are reused, because this runs
  * several times per task and new entries would survive into V8's old generation.
  */
-export function tell(story: Story, task: Pick<Task, "key" | "state">, to: TaskState, why: Why) {
+export function recordTransition(
+  story: Story,
+  task: Pick<Task, "key" | "state">,
+  to: TaskState,
+  why: Why,
+) {
   const old = story.entries[story.written % story.size];
   story.written += 1;
   const { key, state: from } = task;

@@ -203,19 +203,19 @@ describe("reporting", () => {
     const arrived = new Map([[taskKey("b"), 5]]);
     bench.step({ type: "fetched", fetchId: 1, outcome: "ok", arrived, during: during(2_000) });
     bench.step({ type: "loaded", key: taskKey("a"), ok: true, during: during(3_000) });
-    const told = (executionId: number) => {
+    const reported = (executionId: number) => {
       const { toScheduler } = bench.step({ type: "executed", executionId, outcome: okOutcome(5) });
       const [message] = toScheduler.filter(({ op }) => op === "task-finished");
       return message?.op === "task-finished" && message.startstops.map((one) => [...one.values()]);
     };
-    expect(told(2)).toEqual([
+    expect(reported(2)).toEqual([
       ["transfer", 2, 2.5, peer],
       ["disk-read", 3, 3.5],
       ["disk-write", 1, 1.5],
       ["compute", 1, 1.001],
     ]);
     bench.step(fromScheduler(0, computeTask("d")));
-    expect(told(3)).toEqual([["compute", 1, 1.001]]);
+    expect(reported(3)).toEqual([["compute", 1, 1.001]]);
   });
 
   it("ignores executions it does not know and messages of an older link", () => {
@@ -237,8 +237,8 @@ describe("reporting", () => {
     const times = { startMs: 0, stopMs: 1 };
     const outcome = { type: "error" as const, exception, traceback: null, ...texts, ...times };
     const [erred] = bench.step({ type: "executed", executionId: 1, outcome }).toScheduler;
-    const told = new Map(Object.entries(erred ?? {})).get("arguments_text");
-    expect([erred?.op, told]).toEqual(["task-erred", acme ? "1, 'b'" : undefined]);
+    const reported = new Map(Object.entries(erred ?? {})).get("arguments_text");
+    expect([erred?.op, reported]).toEqual(["task-erred", acme ? "1, 'b'" : undefined]);
   });
 
   it("remembers a bounded number of failed tasks", () => {

@@ -48,7 +48,7 @@ export function step(
 
 function decide(core: Core): void {
   const { state } = core;
-  connection.tellLoss(core);
+  connection.logSchedulerLoss(core);
   connection.checkDeadline(core);
   connection.checkLeaving(core);
   core.out.wakeAtMs = null;
@@ -207,7 +207,7 @@ function nextWakeMs(core: Core): number | null {
     if (state.missing.size > 0) due(state.refreshAtMs);
   } else if (state.disconnectedAtMs !== null) {
     due(state.disconnectedAtMs + state.limits.reconnectMs);
-    if (state.untoldLoss !== null) due(state.disconnectedAtMs + state.limits.tellLossMs);
+    if (state.unloggedLoss !== null) due(state.disconnectedAtMs + state.limits.logLossDelayMs);
   }
   if (state.leaveAtMs !== null) due(state.leaveAtMs);
   due(pythonDueMs(core));
@@ -227,11 +227,11 @@ function nextWakeMs(core: Core): number | null {
 function mayWaitMs(core: Core): number {
   const { state, out } = core;
   if (out.exec.length === 0) return 0;
-  let ms = state.limits.tellDroppedMs;
+  let ms = state.limits.reportDroppedDelayMs;
   for (const message of out.toScheduler) {
     if (message.op === "release-worker-data") continue;
     if (message.op !== "task-finished" || !isFollowed(core, message)) return 0;
-    ms = state.limits.tellFollowedMs;
+    ms = state.limits.reportFinishedDelayMs;
   }
   return ms;
 }

@@ -22,7 +22,7 @@
 import { assert, type Serialized, type WireKey, type WorkerAddress } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { log, type ValueSource } from "./outbox.js";
-import { type Core, isWanted, type Peer, send, tell } from "./state.js";
+import { type Core, isWanted, type Peer, recordTransition, send } from "./state.js";
 import { type Gather, type Task, TaskHeap, type TaskState, type Template } from "./task.js";
 import { enterMemory, leaveMemory, pinInputs, unknownBytes, unpinInputs } from "./values.js";
 
@@ -68,7 +68,7 @@ export function move(core: Core, task: Task, to: TaskState): void {
   if (!transitionTable[from].has(to))
     assert(false, `no edge from ${from} to ${to} for ${task.key}`);
   onLeave[from]?.(core, task, to);
-  tell(core.state.story, task, to, core);
+  recordTransition(core.state.story, task, to, core);
   task.state = to;
   onEnter[to]?.(core, task, from);
 }
@@ -143,7 +143,7 @@ const onEnter: { readonly [State in TaskState]?: Reaction } = {
   "long-running": pinInputs,
   fetch: enterFetch,
   missing: enterMissing,
-  memory: enterMemoryAndTell,
+  memory: enterMemoryAndReport,
   error: enterError,
   rescheduled: (core, task) => {
     send(core, { op: "reschedule", key: task.wire, stimulus_id: core.stimulusId });
@@ -184,7 +184,7 @@ export function constrainedHeap(core: Core, task: Task): TaskHeap {
   return getOrInsert(core.state.constrained, constraint, () => new TaskHeap());
 }
 
-function enterMemoryAndTell(core: Core, task: Task): void {
+function enterMemoryAndReport(core: Core, task: Task): void {
   enterMemory(core, task);
   dropComputation(core, task);
   task.whoHas = null;
@@ -370,13 +370,13 @@ export function giveUp(core: Core, task: Task): void {
 
 /** Drops a value, and notifies the scheduler that the replica is gone. */
 export function dropValue(core: Core, task: Task): void {
-  tellDropped(core, task.wire);
+  reportDropped(core, task.wire);
   move(core, task, "released");
   reconsider(core, task);
 }
 
 /** Reports a dropped key. For an acme scheduler, consecutive keys are combined into one message. */
-function tellDropped(core: Core, key: WireKey): void {
+function reportDropped(core: Core, key: WireKey): void {
   const last = core.out.toScheduler.at(-1);
   if (core.state.acme && last?.op === "release-worker-data") {
     last.keys ??= [];

@@ -65,8 +65,9 @@ function validateState(state: WorkerState, task: Task): void {
   assert(state.missing.has(task) === (task.state === "missing"), `missing is listed: ${at}`);
   assert(state.erred.has(task) === (task.state === "error"), `errors are listed: ${at}`);
   const wanted = task.replica || task.dependents !== null || task.gathers !== null;
-  const looked = task.state === "fetch" || task.state === "flight" || task.state === "missing";
-  assert(!looked || wanted, `what is looked for is wanted: ${at}`);
+  const isBeingFetched =
+    task.state === "fetch" || task.state === "flight" || task.state === "missing";
+  assert(!isBeingFetched || wanted, `what is looked for is wanted: ${at}`);
   assert(task.state !== "missing" || task.whoHas === null, `missing has no holder: ${at}`);
   assert(task.state !== "fetch" || task.whoHas !== null, `fetch has a holder: ${at}`);
 }

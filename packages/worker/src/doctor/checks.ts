@@ -77,8 +77,8 @@ export function nodeFinding(version: string, path: string): Finding {
   if (major < leastMajor || (major === leastMajor && minor < leastMinor)) {
     return fail("node", text, `use node ${leastMajor}.${leastMinor} or newer on this machine`);
   }
-  if (major >= doctorLimits.nodeWished) return ok("node", text);
-  return warn("node", text, `it works; node ${doctorLimits.nodeWished} or newer is faster`);
+  if (major >= doctorLimits.recommendedNode) return ok("node", text);
+  return warn("node", text, `it works; node ${doctorLimits.recommendedNode} or newer is faster`);
 }
 
 /** Checks the worker's entry scripts. Jobs start them by path, so compute nodes must see them at the same path. */

@@ -80,7 +80,7 @@ async function checkScheduler(
       protocol: undefined,
       deathTimeoutMs: doctorLimits.findMs,
       signal: new AbortController().signal,
-      say: () => {},
+      print: () => {},
     });
     return [...folders, ...(await checkWay(found))];
   } catch (error) {

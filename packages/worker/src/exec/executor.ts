@@ -107,7 +107,7 @@ export abstract class Executor {
   readonly #inputs = new Map<string, { readonly number: number; readonly value: StoredValue }>();
   #inputCount = 0;
   #killTimer: NodeJS.Timeout | undefined;
-  #lookTimer: NodeJS.Timeout | undefined;
+  #pollTimer: NodeJS.Timeout | undefined;
   /** How long the executor's kept processes need to exit, or null if it has none. */
   #keptMs: number | null = null;
   /** Callbacks waiting for the kept processes to exit. */
@@ -176,7 +176,7 @@ export abstract class Executor {
     this.#inputs.clear();
     this.#inputCount = 0;
     if (!this.#writer.isEmpty) this.post(this.#writer.take());
-    if (this.executions.size > 1) this.#lookLater();
+    if (this.executions.size > 1) this.#schedulePoll();
   }
 
   forget(template: TemplateNumber): void {
@@ -229,7 +229,7 @@ export abstract class Executor {
     if (this.#isKilled) return;
     this.#isKilled = true;
     clearTimeout(this.#killTimer);
-    clearTimeout(this.#lookTimer);
+    clearTimeout(this.#pollTimer);
     this.terminate();
   }
 
@@ -280,12 +280,12 @@ export abstract class Executor {
   }
 
   /** Collects finished results from the cells. */
-  protected lookAtCells(): void {
+  protected pollCells(): void {
     const cells = this.#cells;
     if (cells === null) return;
     cells.answer();
     // Postpone polling while the executor notifies us in time, since a poll would cause an extra message.
-    this.#lookTimer?.refresh();
+    this.#pollTimer?.refresh();
     let ended = false;
     for (
       let execution = this.executions.first;
@@ -306,7 +306,7 @@ export abstract class Executor {
     this.owner?.onDoomed(this);
     this.#isKilled = true;
     clearTimeout(this.#killTimer);
-    clearTimeout(this.#lookTimer);
+    clearTimeout(this.#pollTimer);
     const executions = this.executions.values();
     for (const { instruction } of executions) this.executions.delete(instruction.executionId);
     for (const execution of executions) this.#endLost(execution, exit);
@@ -420,13 +420,13 @@ export abstract class Executor {
 
   // Polls the cells. The executor sends no notification between tasks that it expects to be quick, so an
   // unexpectedly slow task would otherwise delay earlier results.
-  #lookLater(): void {
+  #schedulePoll(): void {
     if (this.#cells === null || this.#isKilled) return;
-    this.#lookTimer ??= setTimeout(() => {
-      this.#lookTimer = undefined;
-      this.lookAtCells();
-      if (this.executions.size > 1) this.#lookLater();
-    }, this.context.limits.lookMs);
+    this.#pollTimer ??= setTimeout(() => {
+      this.#pollTimer = undefined;
+      this.pollCells();
+      if (this.executions.size > 1) this.#schedulePoll();
+    }, this.context.limits.pollMs);
   }
 
   #release(execution: Execution): void {

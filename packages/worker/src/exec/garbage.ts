@@ -50,7 +50,7 @@ export class GarbageWatch {
    */
   moved(bytes: number): boolean {
     this.#movedBytes += bytes;
-    if (this.#movedBytes < Math.min(this.#limits.lookEveryBytes, this.#growthMaxBytes))
+    if (this.#movedBytes < Math.min(this.#limits.checkEveryBytes, this.#growthMaxBytes))
       return false;
     this.#uncollectedBytes += this.#movedBytes;
     this.#movedBytes = 0;
@@ -69,7 +69,7 @@ export class GarbageWatch {
 
   /** Collects after a large result is dropped. V8 would otherwise keep several such arrays alive. */
   dropped(bytes: number): void {
-    if (bytes >= this.#limits.lookEveryBytes) this.collect(this.#limits.resultCollectShare);
+    if (bytes >= this.#limits.checkEveryBytes) this.collect(this.#limits.resultCollectShare);
   }
 
   /**

@@ -71,7 +71,7 @@ it("reports earlier results while a task waits unexpectedly long", async () => {
 
 it("reports short tasks in batches, before its queue is empty", async () => {
   // Nothing but the thread's own bell is heard, and a busy machine makes no task long.
-  const limits = { shortMs: 10_000, lookMs: 60_000, yieldMs: 60_000 };
+  const limits = { shortMs: 10_000, pollMs: 60_000, yieldMs: 60_000 };
   room = await Room.open({ nthreads: 1, limits });
   const template = await room.teach(busy);
   await room.ok(await room.run(template, [1]));
@@ -83,8 +83,8 @@ it("reports short tasks in batches, before its queue is empty", async () => {
 });
 
 it("polls only when its thread has been silent for a while", async () => {
-  const lookMs = 60_000;
-  room = await Room.open({ nthreads: 1, limits: { shortMs: 60_000, lookMs, yieldMs: 60_000 } });
+  const pollMs = 60_000;
+  room = await Room.open({ nthreads: 1, limits: { shortMs: 60_000, pollMs, yieldMs: 60_000 } });
   const folder = mkdtempSync(join(tmpdir(), "acme-look-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const template = await room.teach(async (path: string) => {
@@ -101,12 +101,12 @@ it("polls only when its thread has been silent for a while", async () => {
   try {
     const rows = ["fails", "quiet", "long", "last"].map((name) => [join(folder, name)]);
     const [fails, quiet] = await room.runRows(template, rows, [{}]);
-    vi.advanceTimersByTime(lookMs - 1);
+    vi.advanceTimersByTime(pollMs - 1);
     letEnd("fails");
     await room.outcome(fails as number);
     letEnd("quiet");
     while (!existsSync(join(folder, "long.begun"))) await new Promise(setImmediate);
-    vi.advanceTimersByTime(lookMs - 1);
+    vi.advanceTimersByTime(pollMs - 1);
     await new Promise(setImmediate);
     expect(room.outcomes.has(quiet as number)).toBe(false);
     vi.advanceTimersByTime(1);

@@ -116,12 +116,12 @@ export class ProcessExecutor extends Executor {
     const full = tail.split("\n").find((line) => heapIsFull.test(line));
     if (full !== undefined) return outOfHeap(` (${full.trim()})`, limit);
     if (signal === null) return endedWith(code ?? "unknown");
-    const said = tail.trim() === "" ? "" : `; last output: ${tail.trim().slice(-500)}`;
+    const output = tail.trim() === "" ? "" : `; last output: ${tail.trim().slice(-500)}`;
     if (endedForMemory.delete(this.#child.pid as number)) {
-      const what = `exceeded its worker's memory limit and was killed${said}`;
+      const what = `exceeded its worker's memory limit and was killed${output}`;
       return { what, advice: memoryAdvice(limit), death: "memory" };
     }
-    const what = `was killed by ${signal}${said}`;
+    const what = `was killed by ${signal}${output}`;
     if (signal !== "SIGKILL") {
       const advice = "a native module of the task crashed: run it alone with the same input";
       return { what, advice, death: "crashed" };

@@ -9,7 +9,7 @@ const { limits, slotBytes, workerAddress } = JSON.parse(process.argv[2] as strin
 const pipe = new Socket({ fd: 3, readable: true, writable: true });
 const writer = new BatchWriter(passFrame, limits.sharedFrameBytes);
 
-function tell(...reports: Report[]): void {
+function sendReports(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
   writeBatch(pipe, writer.take());
 }
@@ -21,10 +21,10 @@ const runner = new TaskRunner({
   // A process receives one execution at a time, so none is ever retracted.
   claim: () => true,
   isCancelled: () => false,
-  ended: (report) => tell(report),
+  ended: (report) => sendReports(report),
   ring() {},
-  tell,
-  tellEnd: (_cell, ...reports) => tell(...reports),
+  sendReports,
+  sendEnd: (_cell, ...reports) => sendReports(...reports),
 });
 process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));
@@ -41,4 +41,4 @@ const inspection = new Worker(new URL("./inspection-main.js", import.meta.url), 
 inspection.unref();
 // Profiling is optional, so ignore failures.
 inspection.on("error", () => {});
-tell({ type: "ready" });
+sendReports({ type: "ready" });

@@ -75,7 +75,7 @@ export class ThreadExecutor extends Executor {
     });
     worker.on("exit", (code) => {
       clearTimeout(this.#stuckTimer);
-      this.lookAtCells();
+      this.pollCells();
       this.exited(this.#exit(code));
     });
     worker.stdout.on("data", (chunk: Uint8Array) => this.output(chunk));
@@ -85,11 +85,11 @@ export class ThreadExecutor extends Executor {
   #onMessage(message: unknown): void {
     if (message === collect) this.#isCollecting = false;
     if (message !== bell && !isBatch(message)) return;
-    this.lookAtCells();
+    this.pollCells();
     if (message === bell) return;
     this.received(message as Batch);
     // Check again: cells are read in order, so earlier results may have been blocked behind these reports.
-    this.lookAtCells();
+    this.pollCells();
   }
 
   #exit(code: number): ExecutorExit {

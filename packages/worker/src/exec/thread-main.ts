@@ -20,7 +20,7 @@ const writer = new BatchWriter(shareCopy, limits.sharedFrameBytes);
 /** Whether a cell has a result that the control thread has not been notified of. */
 let unrung = false;
 
-function tell(...reports: Report[]): void {
+function sendReports(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
   const batch = writer.take();
   // Never transfer buffers. After one transfer, V8 checks every typed array access in the thread for
@@ -29,10 +29,10 @@ function tell(...reports: Report[]): void {
   garbage.moved(largeBytes(batch));
 }
 
-function tellEnd(cell: number, ...reports: Report[]): void {
+function sendEnd(cell: number, ...reports: Report[]): void {
   // Set the state first, because the control thread may reuse the cell as soon as it has the report.
   if (cell >= 0) cells.setState(cell, cellState.endedPosted);
-  tell(...reports);
+  sendReports(...reports);
 }
 
 /** The size of a batch's shared frames, which become garbage in this thread once they are read or sent. */
@@ -54,15 +54,15 @@ const runner = new TaskRunner({
     if (report.type === "ok" && cells.put(cell, report)) {
       cells.setState(cell, cellState.endedHere);
       unrung = true;
-    } else tellEnd(cell, report);
+    } else sendEnd(cell, report);
   },
   ring() {
     if (!unrung) return;
     unrung = false;
     if (cells.ring()) port.postMessage(bell);
   },
-  tell,
-  tellEnd,
+  sendReports,
+  sendEnd,
 });
 process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));
@@ -75,4 +75,4 @@ port.on("message", (message: unknown) => {
     port.postMessage(collect);
   }
 });
-tell({ type: "ready" });
+sendReports({ type: "ready" });

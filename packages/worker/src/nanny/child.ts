@@ -63,10 +63,10 @@ export class Child {
       onMessage(message);
     });
     const { scheduler, ...known } = options;
-    tell(child, { type: "start", options: known });
-    if (this.#isOnStandby) tell(child, { type: "standby", isOn: true });
+    send(child, { type: "start", options: known });
+    if (this.#isOnStandby) send(child, { type: "standby", isOn: true });
     void Promise.resolve(scheduler).then(
-      (address) => tell(child, { type: "scheduler", address }),
+      (address) => send(child, { type: "scheduler", address }),
       // The code that starts the scheduler handles this failure, and stops the nanny.
       () => {},
     );
@@ -97,24 +97,24 @@ export class Child {
   /** Lets a registered worker finish its running tasks and exit. */
   finish(): void {
     const child = this.#process;
-    if (child !== undefined && child === this.#registered) tell(child, { type: "finish" });
+    if (child !== undefined && child === this.#registered) send(child, { type: "finish" });
   }
 
   setStandby(isOn: boolean): void {
     this.#isOnStandby = isOn;
-    if (this.#process !== undefined) tell(this.#process, { type: "standby", isOn });
+    if (this.#process !== undefined) send(this.#process, { type: "standby", isOn });
   }
 
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     const child = this.#process;
     if (child?.pid === undefined) return;
     if (signal === "SIGKILL") kill(-child.pid, signal);
-    else if (child === this.#registered && child.connected) tell(child, { type: "leave" });
+    else if (child === this.#registered && child.connected) send(child, { type: "leave" });
     else kill(child.pid, signal);
   }
 }
 
-function tell(child: ChildProcess, message: ToWorkerProcess): void {
+function send(child: ChildProcess, message: ToWorkerProcess): void {
   if (child.connected) child.send(message, () => {});
 }
 

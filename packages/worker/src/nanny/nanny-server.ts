@@ -97,8 +97,8 @@ export async function startNanny(options: NannyServerOptions): Promise<NannyServ
 }
 
 class Nanny implements NannyServer {
-  readonly #sayReady = deferred();
-  readonly ready = this.#sayReady.promise;
+  readonly #ready = deferred();
+  readonly ready = this.#ready.promise;
   readonly #end = deferred<number>();
   readonly ended = this.#end.promise;
   readonly #options: NannyServerOptions;
@@ -191,7 +191,7 @@ class Nanny implements NannyServer {
       onEvent: (event) => this.#loop.post(event),
       onMessage: (message) => this.#hear(message),
     });
-    void this.#sayHello();
+    void this.#register();
     if (worker.memoryLimitBytes !== null) void this.#watchMemory(worker.memoryLimitBytes);
     void Promise.resolve(this.#options.startAfter).then(() => this.#loop.wake());
   }
@@ -208,7 +208,7 @@ class Nanny implements NannyServer {
   }
 
   #hear(message: FromWorkerProcess): void {
-    if (message.type === "ready") this.#sayReady.resolve();
+    if (message.type === "ready") this.#ready.resolve();
     else if (message.type === "cleans-up") this.#loop.post(message);
     else if (message.type === "registered") {
       this.#loop.post({ type: "registered" });
@@ -232,7 +232,7 @@ class Nanny implements NannyServer {
   }
 
   async #leaveFor(code: number): Promise<void> {
-    this.#sayReady.resolve();
+    this.#ready.resolve();
     this.#loop.stop();
     this.#over.abort();
     this.#replies.rejectAll("the nanny ends");
@@ -260,7 +260,7 @@ class Nanny implements NannyServer {
   }
 
   /** Registers the nanny with the scheduler, as Dask does. */
-  async #sayHello(): Promise<void> {
+  async #register(): Promise<void> {
     await sleep(helloDelayMs, undefined, { ref: false });
     while (!this.#over.signal.aborted) {
       let connection: Connection | undefined;

@@ -120,7 +120,7 @@ export class SchedulerLink {
   async #untilRegistered(giveUpMs: number, firstWaitingMs: number): Promise<void> {
     const sinceMs = performance.now();
     let pauseMs: number = shellLimits.reconnectMinMs;
-    let sayAtMs = sinceMs + firstWaitingMs;
+    let warnAtMs = sinceMs + firstWaitingMs;
     for (;;) {
       const leftMs = giveUpMs - (performance.now() - sinceMs);
       try {
@@ -132,8 +132,8 @@ export class SchedulerLink {
           const lost = `No scheduler at ${this.#address} for ${giveUpMs / 1000} s`;
           throw new SchedulerLostError(`${lost}: ${error.message}`, { cause: error });
         }
-        if (performance.now() >= sayAtMs) {
-          sayAtMs = performance.now() + shellLimits.stillWaitingMs;
+        if (performance.now() >= warnAtMs) {
+          warnAtMs = performance.now() + shellLimits.stillWaitingMs;
           this.#log("no-scheduler", `waiting for the scheduler: ${error.message}`);
         }
       }
@@ -159,19 +159,22 @@ export class SchedulerLink {
   async #registerUnlessMoved(withinMs: number): Promise<void> {
     const address = this.#address;
     const moved = new AbortController();
-    const look = async () => {
+    const checkAddress = async () => {
       await this.#locate();
       if (this.#address !== address) moved.abort();
     };
-    const looking = setInterval(() => void look(), shellLimits.silentSchedulerMs).unref();
+    const addressTimer = setInterval(
+      () => void checkAddress(),
+      shellLimits.silentSchedulerMs,
+    ).unref();
     try {
       await this.#register(withinMs, AbortSignal.any([this.#closed.signal, moved.signal]));
     } catch (error) {
       if (!moved.signal.aborted || this.#closed.signal.aborted) throw error;
-      clearInterval(looking);
+      clearInterval(addressTimer);
       await this.#registerUnlessMoved(withinMs);
     } finally {
-      clearInterval(looking);
+      clearInterval(addressTimer);
     }
   }
 

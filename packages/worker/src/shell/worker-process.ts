@@ -10,7 +10,7 @@ import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./
 import { startWorker } from "./worker-server.js";
 
 /** @param then - called once the message is sent, or immediately if the nanny has disconnected */
-const tell = (message: FromWorkerProcess, then = () => {}): void => {
+const sendToNanny = (message: FromWorkerProcess, then = () => {}): void => {
   if (process.connected) process.send?.(message, () => then());
   else then();
 };
@@ -33,11 +33,13 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   if (options.gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = options.gpus.join(",");
   try {
     const hooks = {
-      onStuck: (reason: string) => tell({ type: "stuck", reason }),
-      onCleanUp: (ms: number) => tell({ type: "cleans-up", ms }),
-      onRegistered: () => tell({ type: "registered" }),
-      onReady: () => tell({ type: "ready" }),
-      ...(options.tellsLog ? { onLog: (record: LogRecord) => tell({ type: "log", record }) } : {}),
+      onStuck: (reason: string) => sendToNanny({ type: "stuck", reason }),
+      onCleanUp: (ms: number) => sendToNanny({ type: "cleans-up", ms }),
+      onRegistered: () => sendToNanny({ type: "registered" }),
+      onReady: () => sendToNanny({ type: "ready" }),
+      ...(options.tellsLog
+        ? { onLog: (record: LogRecord) => sendToNanny({ type: "log", record }) }
+        : {}),
     };
     const worker = await startWorker({ ...options, scheduler: scheduler.promise }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
@@ -45,12 +47,13 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     applyStandby = () => worker.setStandby(isOnStandby);
     applyStandby();
     const { exitCode, schedulerEnded } = await worker.ended;
-    if (schedulerEnded) await new Promise<void>((sent) => tell({ type: "scheduler-ended" }, sent));
+    if (schedulerEnded)
+      await new Promise<void>((sent) => sendToNanny({ type: "scheduler-ended" }, sent));
     return exitCode;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     if (options.tellsLog) {
-      tell({ type: "log", record: { level: "error", name: options.name, message } });
+      sendToNanny({ type: "log", record: { level: "error", name: options.name, message } });
     } else process.stderr.write(`${options.name}: ${message}\n`);
     return exitCodeOf(error);
   }

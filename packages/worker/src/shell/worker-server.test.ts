@@ -180,10 +180,10 @@ it("fails a fetch at once when the scheduler says that the peer is gone", async 
 });
 
 it("reports readiness once, however many slots it has", async () => {
-  let said = 0;
-  const worker = await startWorker({ ...options(), nthreads: 3 }, { onReady: () => said++ });
-  await vi.waitFor(() => expect(said).toBe(1), { timeout: 20_000 });
+  let output = 0;
+  const worker = await startWorker({ ...options(), nthreads: 3 }, { onReady: () => output++ });
+  await vi.waitFor(() => expect(output).toBe(1), { timeout: 20_000 });
   worker.leave(1_000, "the test is over");
   await worker.ended;
-  expect(said).toBe(1);
+  expect(output).toBe(1);
 });

@@ -23,7 +23,7 @@ import {
   statNow,
   systemCodeOf,
 } from "@acme/runtime/files";
-import { counted, type Reader } from "@acme/runtime/text";
+import { counted, type Frontend } from "@acme/runtime/text";
 import { claimIdle } from "./claim-idle.js";
 
 /** Options of {@link cleanup}. */
@@ -94,7 +94,7 @@ export async function cleanup({
  */
 export async function tidyRunFolders(
   olderThanDays: number | undefined,
-  reader: Reader,
+  reader: Frontend,
 ): Promise<string[]> {
   if (olderThanDays === undefined) {
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;

@@ -252,7 +252,7 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
   const isRunning = (await statusOf(run)).state === "running";
   // Give a running coordinator time to end the run itself, so that all results reach the container.
   const untilMs = performance.now() + (isRunning ? detachLimits.cancelMs : 0);
-  while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.lookMs);
+  while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.pollMs);
   await jobs?.cancel(() => true);
   if (read(run, "-end") === undefined) await endRun(run, { state: "cancelled" });
   return describeRun(dir, which);
@@ -271,9 +271,9 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
  */
 export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
   const { paths } = await findRun(folderOf(dir), which);
-  for (; ; await sleep(detachLimits.lookMs)) {
+  for (; ; await sleep(detachLimits.pollMs)) {
     const run = submissionIn(paths);
-    if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
+    if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.pollMs);
     else await watchUntilEnd(run);
     await startWaiting(paths);
     // A waiting submission is removed only after it has replaced the run's records.
@@ -286,9 +286,9 @@ export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as
 
 /** Polls until the run has ended. If the run has died without recording an outcome, records it. */
 async function watchUntilEnd(run: FoundSubmission): Promise<void> {
-  const { lookMs, queueMs } = detachLimits;
+  const { pollMs, queueMs } = detachLimits;
   const startMs = performance.now();
-  for (let askAtMs = 0; !read(run, "-end"); await sleep(lookMs)) {
+  for (let askAtMs = 0; !read(run, "-end"); await sleep(pollMs)) {
     const nowMs = performance.now();
     if (read(run, "")?.id !== run.id) return;
     if (nowMs < askAtMs) continue;

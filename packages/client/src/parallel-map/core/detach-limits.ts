@@ -7,8 +7,8 @@ export const detachLimits = Object.freeze({
   /** Bytes that are set aside in the run folder, for recording its end on a full disk. */
   reserveBytes: 2 ** 16,
   /** The interval for polling the records of a run. Launchers poll less often, since every job has one. */
-  lookMs: 500,
-  launcherLookMs: 1_000,
+  pollMs: 500,
+  launcherPollMs: 1_000,
   /** The minimum and maximum interval between queries to the batch system. */
   soonMs: 2_000,
   queueMs: 60_000,

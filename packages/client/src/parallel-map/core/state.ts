@@ -301,7 +301,7 @@ export class MapState {
   /** When the pilot phase times out, or null if it has not started. */
   pilotUntilMs: number | null = null;
   /** When to next report the remaining work to the scheduler, or null if no report is scheduled. */
-  tellAtMs: number | null = null;
+  reportAtMs: number | null = null;
   end: MapEnd | null = null;
 
   constructor(rules: MapRules, total = Number.POSITIVE_INFINITY) {

@@ -269,8 +269,8 @@ function sendAndPull(turn: Turn): void {
     state.pilotUntilMs ??= nowMs + mapCoreLimits.pilotMs;
     sendWaiting(turn);
   }
-  const tellAtMs = tellRemaining(turn);
-  const wakes = tellAtMs === null ? [] : [tellAtMs];
+  const reportAtMs = reportRemaining(turn);
+  const wakes = reportAtMs === null ? [] : [reportAtMs];
   const [next] = state.delayed;
   if (next !== undefined) wakes.push(next.atMs);
   if (state.waiting.length > 0 && isPilot(turn)) wakes.push(state.pilotUntilMs as number);
@@ -285,12 +285,12 @@ function sendAndPull(turn: Turn): void {
  *
  * @returns the time of the next check, or null if none is needed
  */
-function tellRemaining(turn: Turn): number | null {
+function reportRemaining(turn: Turn): number | null {
   const { state, out, nowMs } = turn;
   const waiting = state.waiting.length + state.alone.length + state.handedBack.length;
   if (waiting + unread(state) === 0) {
-    if (state.tellAtMs !== null) out.remaining = noneHeldBack;
-    state.tellAtMs = null;
+    if (state.reportAtMs !== null) out.remaining = noneHeldBack;
+    state.reportAtMs = null;
     return null;
   }
   // More workers are of no use to a map that waits for its inputs, or for the loop that takes its results.
@@ -298,12 +298,12 @@ function tellRemaining(turn: Turn): number | null {
     (waiting === 0 && state.pulled > 0) || state.untaken > inFlight(state) / 2;
   if (waitsForProgram || state.sent === 0) return null;
   if (isPilot(turn)) return state.pilotUntilMs;
-  state.tellAtMs ??= nowMs + mapCoreLimits.remainingMs;
-  if (nowMs >= state.tellAtMs) {
+  state.reportAtMs ??= nowMs + mapCoreLimits.remainingMs;
+  if (nowMs >= state.reportAtMs) {
     out.remaining = remainingTasks(state, state.sent + waiting + unread(state));
-    state.tellAtMs = nowMs + mapCoreLimits.remainingMs;
+    state.reportAtMs = nowMs + mapCoreLimits.remainingMs;
   }
-  return state.tellAtMs;
+  return state.reportAtMs;
 }
 
 /** Counts the unread calls. Inputs of unknown length are assumed to be half read. */

@@ -14,7 +14,7 @@ import { FolderHandle } from "../control/folder-handle.js";
 import { startWaiting } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { takeInputs } from "../inputs/inputs.js";
-import type { Coordinator, MemoryKill } from "../options/coordinator-facts.js";
+import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import {
@@ -31,7 +31,7 @@ import {
 import { jobsOf, lastWords } from "../status/status.js";
 import { causeOfGivingUp, hasSuccessor, shouldLeave } from "./core/handover.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
-import { jobFacts, say } from "./keepers.js";
+import { commonJobSettings, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
 
 /** @internal */
@@ -102,7 +102,7 @@ class RunCoordinator {
       const text = `its coordinator crashed ${crashes} times without a finished call`;
       return { state: "died", cause: text + (await lastWords(this.#run, this.#before)) };
     }
-    say(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job.name}`}`);
+    print(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job.name}`}`);
     this.#state = {};
     await this.#record({ host: hostname(), pid: process.pid, job: job?.name, ended, crashes });
     return undefined;
@@ -120,7 +120,7 @@ class RunCoordinator {
    */
   #exitIfDisplaced(): void {
     if (this.#hasEnded || this.#owner.check() !== "taken") return;
-    say(`the coordinator on ${hostname()} was silent for too long, and another has taken over`);
+    print(`the coordinator on ${hostname()} was silent for too long, and another has taken over`);
     process.exit(exitCodes["not-owner"]);
   }
 
@@ -135,13 +135,13 @@ class RunCoordinator {
       process.on(signal, () => this.#isFinishing || this.#leave(signal));
     }
     process.once(timeLimitWarning, () => void this.#leaveToLongerJob());
-    const look = async () => {
+    const poll = async () => {
       this.#exitIfDisplaced();
       const due = dueEnd(this.#run);
       if (due !== undefined) this.#stop.abort(due);
     };
     // Ignore errors, so that a brief file server outage does not end the run.
-    setInterval(() => look().catch(() => {}), detachLimits.lookMs);
+    setInterval(() => poll().catch(() => {}), detachLimits.pollMs);
     const { job } = this.#place;
     if (job === undefined) return;
     const onIdle = () => {
@@ -150,13 +150,13 @@ class RunCoordinator {
     };
     if (job.hasWorker) process.stdin.on("close", onIdle).resume();
     else onIdle();
-    const lookForSupervisor = async () => {
+    const checkSupervisor = async () => {
       this.#isSupervised = await isOwned(this.#run.kept.folder, { mayWrite: false }).catch(
         () => false,
       );
     };
-    void lookForSupervisor();
-    setInterval(lookForSupervisor, detachLimits.silentMs);
+    void checkSupervisor();
+    setInterval(checkSupervisor, detachLimits.silentMs);
   }
 
   /** Hands the run over to a job with more time left. If there is none, keeps coordinating until this job ends. */
@@ -198,7 +198,7 @@ class RunCoordinator {
   async #leave(why: string): Promise<void> {
     if (this.#isLeaving) return;
     this.#isLeaving = true;
-    say(`${why}: leaving the run to the next coordinator`);
+    print(`${why}: leaving the run to the next coordinator`);
     const journalWritten = sleep(2 * recordLimits.manifestBatchMs);
     await Promise.allSettled([this.#progress.flush(), journalWritten]);
     process.exit(exitCodes.left);
@@ -212,7 +212,7 @@ class RunCoordinator {
       const stopped = this.#stop.signal.reason ?? dueEnd(this.#run);
       if (stopped !== undefined) return stopped;
       const { message, stack = message } = error as Error;
-      say(isAcmeError(error) ? message : stack);
+      print(isAcmeError(error) ? message : stack);
       if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
       // Errors such as edited code are permanent and end the run. Network and file system errors may clear
       // up, so the next coordinator tries again.
@@ -234,7 +234,7 @@ class RunCoordinator {
       cwd,
       inputs: takeInputs(fn, inputs),
       only: run.only,
-      coordinator: this.#facts(await memoryKill),
+      coordinator: this.#describeCoordinator(await memoryKill),
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype },
         ...{ signal: this.#stop.signal, handleSignals: false, progress: true },
@@ -257,7 +257,7 @@ class RunCoordinator {
     return cluster === undefined ? undefined : { job, cluster, taskIds };
   }
 
-  #facts(memoryKill: MemoryKill | undefined): Coordinator {
+  #describeCoordinator(memoryKill: MemoryKill | undefined): Coordinator {
     const run = this.#run;
     const owner = this.#owner;
     // Keep ownership until the run's jobs are gone, or another job would take the run over.
@@ -287,7 +287,7 @@ class RunCoordinator {
   #keeper(): JobKeeper {
     const { pid, job, hasWorker } = this.#before;
     return {
-      ...jobFacts(this.#run),
+      ...commonJobSettings(this.#run),
       coordinates: true,
       ownJob: this.#place.job,
       predecessor: pid === undefined ? undefined : { job, hasWorker },

@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { type RunPaths, sessionsIn } from "@acme/runs";
-import { type MapOptionWith, mapOptions, type Reader, spellingFor } from "@acme/runtime/text";
+import { type Frontend, type MapOptionWith, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
 import { otherOwnerOf } from "../status/run-author.js";
@@ -44,7 +44,7 @@ export const storeDetachOptions = (
 export async function withEarlierOptions(
   paths: RunPaths,
   given: OwnDetachOptions,
-  reader: Reader,
+  reader: Frontend,
 ): Promise<{ readonly options: OwnDetachOptions; readonly note: string | undefined }> {
   const earlier = readJson<OwnDetachOptions>(pathOf(paths));
   if (earlier === undefined) return { options: given, note: await notStoredText(paths, given) };

@@ -7,7 +7,7 @@ import { coordinatorProgram, logOf, progressOf, type Request } from "../status/r
 
 const logLine = (text: string): string => `acme: ${new Date().toISOString()} ${text}\n`;
 
-export function say(text: string): void {
+export function print(text: string): void {
   standardError.write(logLine(text));
 }
 
@@ -28,7 +28,7 @@ export const launcherOf = ({ kept }: Request): string[] => [
 ];
 
 /** Returns the settings that all jobs of a run share, whichever process submits them. */
-export const jobFacts = (
+export const commonJobSettings = (
   run: Request,
 ): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
   runName: run.kept.name,
@@ -45,7 +45,7 @@ export const submittingKeeper = (
     ...rest
   }: Pick<JobKeeper, "maySubmit" | "onDemand"> & { readonly endedCalls: number },
 ): JobKeeper => ({
-  ...jobFacts(run),
+  ...commonJobSettings(run),
   ...rest,
   coordinates: false,
   endedCalls: () => endedCalls,

@@ -91,10 +91,10 @@ class Launcher {
         this.#post({ type: "worker-ended" });
       });
     }
-    void this.#look();
+    void this.#poll();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { records, kept, folder } = this.#run;
     try {
       const { owner, beat } = await heartbeatOf(records);
@@ -113,7 +113,7 @@ class Launcher {
         this.#post({ type: "run-gone" });
       }
     }
-    setTimeout(() => void this.#look(), detachLimits.launcherLookMs);
+    setTimeout(() => void this.#poll(), detachLimits.launcherPollMs);
   }
 
   /**
@@ -140,7 +140,7 @@ class Launcher {
         .catch(() => {});
     }
     if (out.stopWorker) this.#worker?.kill("SIGTERM");
-    if (out.tellWorkerEnded) this.#coordinator?.stdin?.end();
+    if (out.reportWorkerEnded) this.#coordinator?.stdin?.end();
     if (out.startCoordinator !== null) this.#startCoordinator(out.startCoordinator);
     if (out.exit) void this.#releasing.then(() => this.#onExit(this.#exitCode));
   }

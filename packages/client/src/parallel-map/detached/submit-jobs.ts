@@ -20,14 +20,14 @@ interface FirstJobs {
   /** The total number of calls. `done` counts the calls that already have a result. */
   readonly calls: number;
   readonly done: number;
-  readonly say: (text: string) => unknown;
+  readonly print: (text: string) => unknown;
 }
 
 /** @returns the jobs that are in the queue @throws NoClusterError, SubmitError */
 export async function submitFirstJobs(
   run: Request,
   jobs: RunJobs,
-  { groups, calls, done, say }: FirstJobs,
+  { groups, calls, done, print }: FirstJobs,
 ): Promise<readonly RunJob[]> {
   const demands: Record<string, JobDemand> = {};
   const keeper = submittingKeeper(run, {
@@ -37,21 +37,25 @@ export async function submitFirstJobs(
       demands[cluster] = demand;
     },
   });
-  for (const { suffix, wish } of groups) {
+  for (const { suffix, clusterRequest } of groups) {
     const kept = { name: run.kept.name + suffix, folder: run.kept.folder, keeper };
-    const given = { ...wish, kept, batchSystem: run.batchSystem, isTrial: true };
+    const given = { ...clusterRequest, kept, batchSystem: run.batchSystem, isTrial: true };
     await (await provideCluster(given)).cluster.close();
   }
-  if (run.inJob && run.coordinatorOptions !== undefined) await submitCandidate(run, jobs, say);
+  if (run.inJob && run.coordinatorOptions !== undefined) await submitCandidate(run, jobs, print);
   await writeJson(progressPath(run), { calls, done, failed: 0, demands } satisfies RunProgress);
   for (const { live, wanted, obstacle } of Object.values(demands)) {
     if (obstacle === null) continue;
-    say(`only ${live} of ${wanted} jobs were accepted; the others follow when there is room`);
+    print(`only ${live} of ${wanted} jobs were accepted; the others follow when there is room`);
   }
   return jobs.list().catch(() => []);
 }
 
-async function submitCandidate(run: Request, jobs: RunJobs, say: FirstJobs["say"]): Promise<void> {
+async function submitCandidate(
+  run: Request,
+  jobs: RunJobs,
+  print: FirstJobs["print"],
+): Promise<void> {
   const { options, coordinatorOptions: jobOptions, coordinatorBytes: memoryBytes = 0 } = run;
   const { partition, walltime, account } = options;
   const wish = { launcher: launcherOf(run), memoryBytes, partition, walltime, account, jobOptions };
@@ -59,5 +63,5 @@ async function submitCandidate(run: Request, jobs: RunJobs, say: FirstJobs["say"
   const job = (await jobs.list().catch(() => [])).find((one) => one.name === name);
   if (job?.isHopeless || job?.isBlocked)
     throw new NoClusterError(`the coordinator's job can never run: ${job.text}`);
-  say(`job ${name} has no worker and may coordinate: 1 core, ${formatBytes(memoryBytes)}`);
+  print(`job ${name} has no worker and may coordinate: 1 core, ${formatBytes(memoryBytes)}`);
 }

@@ -60,7 +60,7 @@ export interface DetachedRun {
   readonly job: string | undefined;
 }
 
-type Say = (text: string) => unknown;
+type Print = (text: string) => unknown;
 
 /**
  * Submits a map as a detached run.
@@ -82,7 +82,7 @@ export async function detachRun(
   const definition = { ...given, options, only: asked.script?.only };
   const isShown = (text: string) =>
     options.progress !== false && (asked.script === undefined || text.startsWith("WARNING"));
-  const say: Say = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
+  const print: Print = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
@@ -93,9 +93,9 @@ export async function detachRun(
     const { options: own, note } = isResumed
       ? await withEarlierOptions(folder.paths, asked, options.advice)
       : { options: asked, note: undefined };
-    for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) say(text);
+    for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) print(text);
     await folder.checkRestorable();
-    submitted = await submit(definition, folder, own, say);
+    submitted = await submit(definition, folder, own, print);
   } catch (error) {
     await folder.discard();
     throw error;
@@ -105,8 +105,8 @@ export async function detachRun(
   // since a run with neither would look dead to a process that waits for it.
   await folder.handOver(() => startSupervisor(request));
   const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
-  say(`submitted ${calls}${placeText(submitted, folder.found)}`);
-  for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) say(text);
+  print(`submitted ${calls}${placeText(submitted, folder.found)}`);
+  for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) print(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }
@@ -167,19 +167,20 @@ async function submit(
   definition: MapDefinition,
   folder: RunSession,
   own: OwnDetachOptions,
-  say: Say,
+  print: Print,
 ): Promise<Submitted> {
   let memoryEstimate: Promise<number | undefined> | undefined;
   const groups = jobGroups(definition, folder.settled, async () => {
     if (memoryEstimate === undefined)
-      say("running a few calls locally to estimate their memory use");
+      print("running a few calls locally to estimate their memory use");
     memoryEstimate ??= definition.estimateMemory?.().catch(() => undefined);
     return memoryEstimate;
   });
-  const [{ wish }] = groups;
+  const [{ clusterRequest }] = groups;
   // If no calls are left, the background process finishes the container and no job is submitted.
   const isComplete = folder.settled.size === definition.inputs.count;
-  const provider = definition.options.local || isComplete ? undefined : await providerFor(wish);
+  const provider =
+    definition.options.local || isComplete ? undefined : await providerFor(clusterRequest);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
@@ -187,9 +188,12 @@ async function submit(
   const trial =
     provider || isComplete
       ? undefined
-      : await startLocalCluster({ ...(wish.withoutJobs ?? wish), workers: 1 });
+      : await startLocalCluster({
+          ...(clusterRequest.singleClusterRequest ?? clusterRequest),
+          workers: 1,
+        });
   await trial?.close();
-  for (const note of clusterNotes(definition.options, trial)) say(note);
+  for (const note of clusterNotes(definition.options, trial)) print(note);
   const run = submissionOf(folder, provider?.name, own);
   const request = {
     ...requestOf(run, definition, folder, own),
@@ -208,7 +212,7 @@ async function submit(
       if (outcomeJob && outcomeJob !== run.outcomeJob)
         queue?.addOutcomeJob(outcomeJob, { isOwn: false });
     }
-    const jobs = queue ? await submitFirstJobs(request, queue, { groups, ...counts, say }) : [];
+    const jobs = queue ? await submitFirstJobs(request, queue, { groups, ...counts, print }) : [];
     const facts = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
     await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
     await folder.accept();

@@ -32,7 +32,7 @@ import {
   stepSupervisor,
 } from "./core/supervisor.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
-import { appendToLog, say, submittingKeeper } from "./keepers.js";
+import { appendToLog, print, submittingKeeper } from "./keepers.js";
 
 /** @internal */
 export async function supervise(run: Request): Promise<void> {
@@ -58,7 +58,7 @@ const isOver = (run: Request): boolean =>
   (read(run, "")?.id === run.id && read(run, "-end") !== undefined);
 
 async function restartCoordinators(run: Request, handle: FolderHandle): Promise<void> {
-  for (let place: JobPlace = {}, crashes = 0; !isOver(run); await sleep(detachLimits.lookMs)) {
+  for (let place: JobPlace = {}, crashes = 0; !isOver(run); await sleep(detachLimits.pollMs)) {
     const due = dueEnd(run);
     if (due !== undefined) return endRun(run, due, { handle });
     const before = await heartbeatOf(run.records);
@@ -67,7 +67,7 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
     if (code === exitCodes["not-owner"]) continue;
     place = code === exitCodes.left ? {} : { cause: "crashed" };
     if (code === exitCodes.left) continue;
-    say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
+    print(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
     // Count the crashes that happen before a coordinator owns the run, since it cannot record those itself.
     const after = await heartbeatOf(run.records).catch(() => undefined);
     crashes = after?.owner === before.owner ? crashes + 1 : 0;
@@ -87,8 +87,8 @@ async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Pr
   let underWay: Promise<unknown> = Promise.resolve();
   // List the jobs once now, so that they are remembered even if their records are deleted.
   await jobs.list().catch(() => {});
-  for (; !orUndefined(() => isOver(run)); await sleep(detachLimits.lookMs)) {
-    const sight = await look(run).catch(() => undefined);
+  for (; !orUndefined(() => isOver(run)); await sleep(detachLimits.pollMs)) {
+    const sight = await readView(run).catch(() => undefined);
     const out = new SupervisorOutbox();
     stepSupervisor(state, [...(sight ? [sight] : []), ...events.splice(0)], Date.now(), out);
     if (out.obstacle !== undefined)
@@ -122,7 +122,7 @@ function orUndefined<T>(read: () => T): T | undefined {
   }
 }
 
-async function look(run: Request): Promise<SupervisorEvent> {
+async function readView(run: Request): Promise<SupervisorEvent> {
   const due = dueEnd(run);
   const owner = await heartbeatOf(run.records).catch(() => undefined);
   return { type: "looked", beat: owner?.beat ?? null, due, demands: progressOf(run).demands };

@@ -79,7 +79,7 @@ export class CallDispatcher {
   ownJobs: BatchJobs | undefined;
   readonly usages: CallUsages;
   /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
-  readonly #told = new Set<string>();
+  readonly #warnedKinds = new Set<string>();
   readonly #warned = new WarnedCalls();
   readonly #definition: MapDefinition;
   readonly #rules: MapRules;
@@ -183,7 +183,7 @@ export class CallDispatcher {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
             if (out.send.length > 0)
               sender.send(out.send, (index) => this.#ownArgs.get(index) as OwnArgs);
-            if (out.remaining !== null) sender.tellRemaining?.(out.remaining);
+            if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
             for (const retry of out.retries) this.#retried(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
@@ -212,7 +212,7 @@ export class CallDispatcher {
     const task = await taskOfMap(this.#definition, this.#folder);
     // Placement is unnecessary on the map's own batch jobs, which are sized for their calls.
     if (!client || this.ownJobs || !differInSize(this.#definition.inputs.requests)) return task;
-    const onWaiting = () => this.#tellOfMissing(null);
+    const onWaiting = () => this.#warnOfMissingLanguage(null);
     const placing = { client, task, done: this.#folder?.settled, signal, onWaiting };
     try {
       return { ...task, optionsOf: await placeCalls(this.#definition, placing) };
@@ -229,8 +229,8 @@ export class CallDispatcher {
     return watchEdits(scripts, {
       onWaiting: (text) => {
         this.#folder?.explain(text);
-        if (text === undefined) this.#printer.say("the edit was undone: calls resume");
-        else this.#printer.say(text, "WARNING");
+        if (text === undefined) this.#printer.print("the edit was undone: calls resume");
+        else this.#printer.print(text, "WARNING");
       },
       onTimeUp: (path) => this.#stopForEdit(path),
     });
@@ -286,7 +286,7 @@ export class CallDispatcher {
       const { verbose, progress } = this.#definition.options;
       if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
     };
-    const onMissing = (language: string | null) => this.#tellOfMissing(language);
+    const onMissing = (language: string | null) => this.#warnOfMissingLanguage(language);
     const onWarning = (warning: string, index: number) => {
       const call = callsNameFor(this.#indices, this.#folder?.calls)([task.idOf(index)]);
       const text = `${call}, and perhaps others: ${warning}`;
@@ -319,12 +319,12 @@ export class CallDispatcher {
     return open.length === 1 ? open[0] : undefined;
   }
 
-  #tellOfMissing(language: string | null): void {
+  #warnOfMissingLanguage(language: string | null): void {
     const worker = language === null ? "worker" : `${language} worker`;
     const own = spellingFor(this.#definition.options.advice)("python: true", "--python python3");
     const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
     const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
-    this.#printer.say(text, "WARNING");
+    this.#printer.print(text, "WARNING");
   }
 
   #retried({ index, attempt, larger }: Retry): void {
@@ -335,41 +335,41 @@ export class CallDispatcher {
     const { memoryBytes, walltimeS } = larger;
     const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
     const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
-    this.#tellOnce(job, index, `was killed at a limit, and runs again in ${job}`);
+    this.#warnOnce(job, index, `was killed at a limit, and runs again in ${job}`);
   }
 
-  #tellOnce(kind: string, index: number, text: string): void {
-    if (this.#told.has(kind)) return;
-    this.#told.add(kind);
+  #warnOnce(kind: string, index: number, text: string): void {
+    if (this.#warnedKinds.has(kind)) return;
+    this.#warnedKinds.add(kind);
     const taskId = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
     const isPython = this.#definition.options.advice === "python";
     const call = { index, taskId, arrayIndex: this.#indices?.[index] };
-    this.#printer.say(`${callName(call, isPython)} ${text}`, "WARNING");
+    this.#printer.print(`${callName(call, isPython)} ${text}`, "WARNING");
   }
 
   /**
    * Warns immediately about a killed call, since the user may want to stop a run in which every call would
    * be killed.
    */
-  #tellOfKill({ index, error }: MapFailure): void {
+  #warnOfKill({ index, error }: MapFailure): void {
     if (errorCodeOf(error) === "CALL_KILLED") {
-      this.#tellOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
+      this.#warnOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
     } else if (isOutOfMemory(error)) {
       const spell = spellingFor(this.#definition.options.advice);
       const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
       const setting = memorySetting(this.#definition.inputs, index, spell);
       const text = `was killed, probably out of memory: raise ${setting}${ceiling}`;
-      this.#tellOnce("memory", index, text);
+      this.#warnOnce("memory", index, text);
     }
   }
 
   /** Warns immediately if calls draw the same random numbers, since the remaining calls would do so too. */
-  #tellOfDraws(index: number, { randomStates }: CallUsage): void {
-    if (randomStates === undefined || this.#told.has("draws")) return;
+  #warnOfRepeatedRandomNumbers(index: number, { randomStates }: CallUsage): void {
+    if (randomStates === undefined || this.#warnedKinds.has("draws")) return;
     const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
     const text = this.usages.draws.warning(id, randomStates);
     if (text === undefined) return;
-    this.#told.add("draws");
+    this.#warnedKinds.add("draws");
     this.#folder?.warn(text);
     this.#printer.warnOfResults(text);
   }
@@ -447,7 +447,7 @@ export class CallDispatcher {
       ...(payload as FailedCall),
     };
     adviseReader(inWordsOfMap(failure.error, this.#definition), this.#definition.options.advice);
-    this.#tellOfKill(failure);
+    this.#warnOfKill(failure);
     const { name, message } = failure.error;
     this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
     this.#countWarnings(index, failure.warned);
@@ -464,7 +464,7 @@ export class CallDispatcher {
     this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
     const { importMs = 0, ...measured } = (usage !== "found" && usage) || {};
     this.#report.importMs = Math.max(this.#report.importMs, importMs);
-    this.#tellOfDraws(index, measured);
+    this.#warnOfRepeatedRandomNumbers(index, measured);
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};

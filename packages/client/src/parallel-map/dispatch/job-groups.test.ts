@@ -19,14 +19,14 @@ function planOf(
 }
 
 const summary = (groups: ReturnType<typeof jobGroups>) =>
-  groups.map(({ suffix, wish: { needs, workers, calls } }) => {
+  groups.map(({ suffix, clusterRequest: { needs, workers, calls } }) => {
     return [suffix, ((needs?.memoryBytes ?? 0) - optionLimits.workerBytes) / 1e9, workers, calls];
   });
 
 it("has one group, named after the function, for calls of one size", () => {
   const definition = { fn: fit, inputs: repeatInputs(5, fit, []), options: { nWorkers: 2 } };
   expect(jobGroups(definition, new Set([3]))).toMatchObject([
-    { suffix: "", wish: { jobName: "fit", workers: 2, calls: 4 } },
+    { suffix: "", clusterRequest: { jobName: "fit", workers: 2, calls: 4 } },
   ]);
 });
 
@@ -103,12 +103,12 @@ it.each([
 });
 
 it("treats the begin time of a resumed run as past if calls have already run", () => {
-  const definition = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
+  const definition = { ...planOf([1, 8]), startCondition: { isMet: false } };
   const starts = (keepsJobOptions: boolean, done: number[]) =>
     jobGroups({ ...definition, keepsJobOptions }, new Set(done)).map(
-      ({ wish }) => wish.delayedStart,
+      ({ clusterRequest }) => clusterRequest.startCondition,
     );
-  expect(starts(true, [0])).toEqual([{ hasCome: true }, { hasCome: true }]);
+  expect(starts(true, [0])).toEqual([{ isMet: true }, { isMet: true }]);
   for (const start of [...starts(true, []), ...starts(false, [0])])
-    expect(start).toBe(definition.delayedStart);
+    expect(start).toBe(definition.startCondition);
 });

@@ -3,7 +3,7 @@
 import { commandSpec } from "../../command/command.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import { type CallRequest, differInSize } from "../inputs/call-requests.js";
-import { clusterWish } from "../options/cluster-options.js";
+import { clusterRequestOf } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { largestOf, neededBy, shareWorkers, sizeClasses } from "./size-classes.js";
 
@@ -15,7 +15,7 @@ export interface JobGroup {
    */
   readonly suffix: string;
   /** The cluster's options. `workers` is 0 if the group has no calls left or other groups have all the workers. */
-  readonly wish: ProvideOptions;
+  readonly clusterRequest: ProvideOptions;
   /** The per-call resources that the workers are sized for. Includes only resources that differ between calls. */
   readonly request: CallRequest;
   /** The positions of the group's remaining calls. Undefined if the calls do not differ in size. */
@@ -27,7 +27,7 @@ export type DoneCalls = Pick<ReadonlySet<number>, "has" | "size">;
 
 /**
  * Groups the calls by job size. The first group has the suffix "". If the provider does not use batch jobs,
- * that group's cluster is sized for all calls (`withoutJobs`), and the other groups are unused.
+ * that group's cluster is sized for all calls (`singleClusterRequest`), and the other groups are unused.
  */
 export function jobGroups(
   definition: MapDefinition,
@@ -38,23 +38,30 @@ export function jobGroups(
   // A resumed run inherits its job options. If it has already run calls, any begin time or job dependency
   // in those options has been satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
-  const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
-  const wishFor = (request: CallRequest, calls: number) =>
-    jobWish(resumed, request, calls, estimateMemory);
+  const resumed = hasRun ? { ...definition, startCondition: { isMet: true } } : definition;
+  const clusterRequestFor = (request: CallRequest, calls: number) =>
+    groupClusterRequest(resumed, request, calls, estimateMemory);
   if (!differInSize(requests) || count === done.size) {
-    return [{ suffix: "", wish: wishFor({}, count - done.size), request: {}, indexes: undefined }];
+    return [
+      {
+        suffix: "",
+        clusterRequest: clusterRequestFor({}, count - done.size),
+        request: {},
+        indexes: undefined,
+      },
+    ];
   }
   const classes = sizeClasses(requests, count);
   const left = classes.map((one) => one.indexes.filter((index) => !done.has(index)));
   const all = left.flat();
   const largest = largestOf(requests, all);
   const forAll = {
-    ...wishFor(largest, all.length),
+    ...clusterRequestFor(largest, all.length),
     neededBy: neededBy(requests, all),
     callsDiffer: true,
   };
   if (!mayHaveSeveral(definition))
-    return [{ suffix: "", wish: forAll, request: largest, indexes: all }];
+    return [{ suffix: "", clusterRequest: forAll, request: largest, indexes: all }];
   const { nWorkers } = definition.options;
   const shares = firstShares(definition, left);
   // These shares set the number of workers in a whole-node job, so they are based on all calls, including
@@ -65,12 +72,20 @@ export function jobGroups(
   );
   const groups = classes.map(({ request, indexes: members }, at): JobGroup => {
     const indexes = left[at] as number[];
-    const own = { ...wishFor(request, indexes.length), neededBy: neededBy(requests, members) };
+    const own = {
+      ...clusterRequestFor(request, indexes.length),
+      neededBy: neededBy(requests, members),
+    };
     const mostWorkers = nWorkers && Math.max(1, lasting[at] as number);
     const shared = { ...own, workers: shares[at], mostWorkers, isOneOfSeveral: true };
-    const wish = classes.length === 1 ? own : shared;
-    if (at > 0) return { suffix: `-size${at + 1}`, wish, request, indexes };
-    return { suffix: "", wish: { ...wish, withoutJobs: forAll }, request, indexes };
+    const clusterRequest = classes.length === 1 ? own : shared;
+    if (at > 0) return { suffix: `-size${at + 1}`, clusterRequest, request, indexes };
+    return {
+      suffix: "",
+      clusterRequest: { ...clusterRequest, singleClusterRequest: forAll },
+      request,
+      indexes,
+    };
   });
   return groups as [JobGroup, ...JobGroup[]];
 }
@@ -88,19 +103,19 @@ function firstShares(
 }
 
 /** Returns the options of a cluster for `calls` calls. `own` overrides the map's options. */
-export function jobWish(
-  { fn, options, delayedStart }: MapDefinition,
+export function groupClusterRequest(
+  { fn, options, startCondition }: MapDefinition,
   own: MapDefinition["options"],
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
-  const wish = clusterWish({ ...options, ...own }, calls, estimateMemory);
+  const wish = clusterRequestOf({ ...options, ...own }, calls, estimateMemory);
   const { script, ranks } = commandSpec(fn) ?? {};
   return {
     ...wish,
     script,
     ranks,
-    delayedStart,
+    startCondition,
     mostWorkers: options.nWorkers,
     jobName: fn.name || "anonymous",
   };

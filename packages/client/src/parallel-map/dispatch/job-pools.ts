@@ -11,7 +11,7 @@ import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.j
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
+import { type DoneCalls, groupClusterRequest, type JobGroup, jobGroups } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
 import { startOwn } from "./map-client.js";
 import type { MapTask, SenderListener } from "./map-cluster.js";
@@ -75,15 +75,15 @@ export class JobPools {
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
     if (others.length === 0) return;
     this.#bound(this.first.jobs, limit, undefined);
-    this.#failureOf(this.first, first.wish).then(listener.onFatal);
+    this.#failureOf(this.first, first.clusterRequest).then(listener.onFatal);
     for (const group of others) {
       for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
       // An earlier coordinator may have left jobs of a group whose calls are done.
       if (group.indexes?.length === 0 && definition.coordinator === undefined) continue;
-      const entry = this.#start(group, undefined, group.wish);
+      const entry = this.#start(group, undefined, group.clusterRequest);
       this.#entries.set(group.suffix, entry);
       entry.pool
-        .then((started) => this.#failureOf(started, group.wish))
+        .then((started) => this.#failureOf(started, group.clusterRequest))
         .then(listener.onFatal, listener.onFatal);
     }
     this.#awaitFirstWorker().catch(listener.onFatal);
@@ -153,14 +153,14 @@ export class JobPools {
     const { memoryBytes, walltimeS: walltime = definition.options.walltime } = batch.size ?? {};
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
     const own = { ...group.request, ...memory, walltime };
-    const sized = jobWish(definition, own, batches.length, definition.estimateMemory);
+    const sized = groupClusterRequest(definition, own, batches.length, definition.estimateMemory);
     // If `nWorkers` is set, the pool starts empty and waits for another pool to release a worker.
-    const wish = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
+    const clusterRequest = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
     // Release idle jobs, since the retried calls may be the only work for hours.
     this.first.jobs.releaseIdle({ minimum: 0 });
-    const entry = this.#start(group, batch.size, wish);
+    const entry = this.#start(group, batch.size, clusterRequest);
     const giveUp = async (pool: Pool) => {
-      const error = await this.#failureOf(pool, wish);
+      const error = await this.#failureOf(pool, clusterRequest);
       const suffix = this.suffixOf(batch);
       const open = [...this.#parts.batches.values()].filter((one) => this.suffixOf(one) === suffix);
       pool.sender.cancel(open.map(({ taskId }) => taskId));
@@ -178,9 +178,9 @@ export class JobPools {
     const suffix = group.suffix + nameOf(size);
     const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + suffix };
     const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
-    const wish = { ...sized, kept, batchSystem, interactive: false };
+    const clusterRequest = { ...sized, kept, batchSystem, interactive: false };
     this.#starting += 1;
-    const starting = startOwn({ wish, signal: this.#over.signal }).finally(() => {
+    const starting = startOwn({ clusterRequest, signal: this.#over.signal }).finally(() => {
       this.#starting -= 1;
     });
     const pool = starting.then(({ client }) => {
@@ -284,8 +284,8 @@ export class JobPools {
    * Reports the remaining work only if the map has a single job size, since the sizes of unsent calls are
    * not known.
    */
-  tellRemaining(remaining: RemainingTasks): void {
-    if (this.#groups.length === 1) this.first.sender.tellRemaining(remaining);
+  reportRemaining(remaining: RemainingTasks): void {
+    if (this.#groups.length === 1) this.first.sender.reportRemaining(remaining);
   }
 
   /** Closes all clusters except the first, which belongs to the caller. */

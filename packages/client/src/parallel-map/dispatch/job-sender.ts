@@ -296,8 +296,8 @@ export class JobSender implements CallSender {
     this.#pools.cancel(taskIds);
   }
 
-  tellRemaining(remaining: RemainingTasks): void {
-    this.#pools.tellRemaining(remaining);
+  reportRemaining(remaining: RemainingTasks): void {
+    this.#pools.reportRemaining(remaining);
   }
 
   async close(): Promise<void> {

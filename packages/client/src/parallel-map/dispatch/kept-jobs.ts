@@ -14,7 +14,10 @@ let kept: (StartedCluster & { readonly key: string; readonly timer: NodeJS.Timeo
 
 /** Equal for maps that would submit the same kind of job. */
 const keyOf = (request: ProvideOptions): string =>
-  JSON.stringify([{ ...request, calls: 0, jobName: "", withoutJobs: null }, process.cwd()]);
+  JSON.stringify([
+    { ...request, calls: 0, jobName: "", singleClusterRequest: null },
+    process.cwd(),
+  ]);
 
 /** Returns the kept cluster if its jobs suit the request. Otherwise ends it. */
 export async function takeKeptJobs(request: ProvideOptions): Promise<StartedCluster | undefined> {

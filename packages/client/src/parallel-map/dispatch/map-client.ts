@@ -15,7 +15,7 @@ import { commandSpec } from "../../command/command.js";
 import { currentClient, setCurrentClient } from "../../current-client.js";
 import { isInTask } from "../../in-task.js";
 import type { ProvideOptions } from "../../provide-options.js";
-import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { idleAllocationText } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
@@ -31,7 +31,7 @@ interface MapClientOptions
     "client" | "signal" | "stopClient" | "setupTimeout" | "local" | "advice"
   > {
   /** The options for a new cluster, if one has to be started. */
-  readonly wish: ProvideOptions;
+  readonly clusterRequest: ProvideOptions;
   /** The map, or undefined if the cluster is needed for something other than its calls. */
   readonly definition?: MapDefinition | undefined;
   /** Workers that {@link startAhead} has already started. */
@@ -54,7 +54,7 @@ type OwnClient = ClientOrigin & {
  */
 function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
   const ranks = commandSpec(fn)?.ranks ?? options.ranks;
-  const isProcess = pythonFacts(fn) !== undefined || commandSpec(fn) !== undefined;
+  const isProcess = pythonInfoOf(fn) !== undefined || commandSpec(fn) !== undefined;
   return isProcess && ranks === undefined && options.stopClient !== false;
 }
 
@@ -70,12 +70,14 @@ export async function startAhead(
   const { fn, inputs, options, isHere, coordinator } = definition;
   const { outputDir, client, local, resume } = options;
   const hasCluster = isHere || coordinator || client || (!local && (currentClient() || isInTask()));
-  if (hasCluster || !pythonFacts(fn) || !needsOneWorkerPerCall(definition)) return undefined;
+  if (hasCluster || !pythonInfoOf(fn) || !needsOneWorkerPerCall(definition)) return undefined;
   try {
     const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
-    const [{ wish }] = jobGroups(definition);
-    return local || !(await providerFor(wish)) ? await LocalWorkers.take(wish, signal) : undefined;
+    const [{ clusterRequest }] = jobGroups(definition);
+    return local || !(await providerFor(clusterRequest))
+      ? await LocalWorkers.take(clusterRequest, signal)
+      : undefined;
   } catch {
     return undefined;
   }
@@ -95,13 +97,13 @@ export async function withClient<T>(
   const { stopClient = "auto" } = options;
   const found = options.client ?? (options.local ? undefined : currentClient());
   const isOwn = found === undefined;
-  const { wish, definition, signal } = options;
-  const keepsJobs = isOwn && definition?.options.keepsJobs && !wish.isOneOfSeveral;
-  const kept = keepsJobs ? await takeKeptJobs(wish) : undefined;
+  const { clusterRequest, definition, signal } = options;
+  const keepsJobs = isOwn && definition?.options.keepsJobs && !clusterRequest.isOneOfSeveral;
+  const kept = keepsJobs ? await takeKeptJobs(clusterRequest) : undefined;
   const { client, workers, ...from }: OwnClient = isOwn
     ? ((kept && { ...kept, isOwn }) ?? (await startOwn(options)))
     : { client: found, origin: originOf(options) };
-  if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(wish, dispatchLimits.warmMs);
+  if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(clusterRequest, dispatchLimits.warmMs);
   let left: Promise<void> | undefined;
   const leave = () => {
     left ??= (async () => {
@@ -116,7 +118,7 @@ export async function withClient<T>(
     const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
     if (workers && definition && pickledOf(definition.fn) && mayStay)
       await workers.release(spareFor(definition));
-    else if (keepsJobs && mayStay) keepJobs({ client, origin: from.origin }, wish);
+    else if (keepsJobs && mayStay) keepJobs({ client, origin: from.origin }, clusterRequest);
     else await leave();
   }
 }
@@ -138,23 +140,27 @@ function originOf({ client }: MapClientOptions): string {
  * cluster that closes with the client.
  */
 export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
-  const { wish, signal, setupTimeout, local, definition, started } = options;
+  const { clusterRequest, signal, setupTimeout, local, definition, started } = options;
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
   warnOfIdleAllocation(options);
-  const provider = local || started ? undefined : await providerFor({ ...wish, signal });
+  const provider = local || started ? undefined : await providerFor({ ...clusterRequest, signal });
   const isPerCall =
     provider === undefined && definition !== undefined && needsOneWorkerPerCall(definition);
-  const workers = started ?? (isPerCall ? await LocalWorkers.take(wish, signal) : undefined);
+  const workers =
+    started ?? (isPerCall ? await LocalWorkers.take(clusterRequest, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
-    ? await startWith(provider, { ...wish, signal })
-    : { cluster: workers?.cluster ?? (await startLocalCluster(wish)), title: thisMachineTitle };
+    ? await startWith(provider, { ...clusterRequest, signal })
+    : {
+        cluster: workers?.cluster ?? (await startLocalCluster(clusterRequest)),
+        title: thisMachineTitle,
+      };
   try {
     const client =
       workers?.client ?? (await Client.connect(cluster, { signal, closesCluster: true }));
     try {
-      const isAwaited = !wish.isOneOfSeveral || cluster.batchJobs === undefined;
+      const isAwaited = !clusterRequest.isOneOfSeveral || cluster.batchJobs === undefined;
       if (setupTimeout !== undefined && isAwaited) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
@@ -176,7 +182,7 @@ let hasWarnedOfAllocation = false;
  * wait for the allocation's own nodes.
  */
 function warnOfIdleAllocation(options: MapClientOptions): void {
-  const { allocation, kept, isQuiet } = options.wish;
+  const { allocation, kept, isQuiet } = options.clusterRequest;
   if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;
   const text = idleAllocationText(options, process.env);
   if (text === undefined) return;

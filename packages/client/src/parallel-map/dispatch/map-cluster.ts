@@ -40,7 +40,7 @@ import {
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { onTeam } from "../../mpi/pack-for-team.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
 import { mapCoreLimits } from "../core/limits.js";
 import type {
@@ -56,7 +56,7 @@ import { differInSize, requestAt } from "../inputs/call-requests.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
-import { callFacts } from "../rerun/call-files.js";
+import { builtinValuesFor } from "../rerun/call-files.js";
 import { storedModulesOf } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
@@ -68,7 +68,7 @@ export interface CallSender {
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void;
   cancel(taskIds: readonly TaskId[]): void;
   /** Reports the remaining work. Absent if the sender has no scheduler. */
-  tellRemaining?(remaining: RemainingTasks): void;
+  reportRemaining?(remaining: RemainingTasks): void;
   /** Whether tasks were cancelled before they reported an outcome, so that their calls may still be running. */
   readonly hasGivenUp: boolean;
   /** Cancels all unfinished tasks. */
@@ -153,7 +153,7 @@ export async function taskOfMap(
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
   const context = contextOf(definition, folder, name);
-  const isPython = pythonFacts(fn) !== undefined;
+  const isPython = pythonInfoOf(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
   const stored =
     folder && !isPython ? storedModulesOf(folder.paths, folder.files.record) : undefined;
@@ -214,7 +214,7 @@ export async function taskOfMap(
   const given = functionOnDask(definition, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
     files &&
-    fillPatterns(files.makes, { inputs: args, facts: callFacts(context, id), folder: cwd });
+    fillPatterns(files.makes, { inputs: args, facts: builtinValuesFor(context, id), folder: cwd });
   const python = { fn: given, layout: inputs.layout, shared, prefix, productsOf };
   // Use a separate prefix: the scheduler estimates durations by prefix, and storing and calling take
   // different times.
@@ -249,7 +249,7 @@ async function calledOf(
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = definition;
   const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot, stored);
-  if (pythonFacts(fn) === undefined) return { fn: onWorkers };
+  if (pythonInfoOf(fn) === undefined) return { fn: onWorkers };
   return jobInProcess(definition, options.python as string, folder?.files.sources);
 }
 

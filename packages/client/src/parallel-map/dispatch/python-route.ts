@@ -20,11 +20,11 @@ import { commandSpec } from "../../command/command.js";
 import { currentClient } from "../../current-client.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { isInTask } from "../../in-task.js";
+import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { findInterpreter, findModules } from "../../python/interpreter.js";
 import { placedFunction } from "../../python/package-place.js";
-import type { PythonFacts } from "../../python/python-facts.js";
-import { calledByMap, modulesOf, pickledOf, pythonFacts } from "../../python/python-function.js";
-import { checkShellInputs, shellInputsQuestion } from "../../python/shell-inputs.js";
+import { calledByMap, modulesOf, pickledOf, pythonInfoOf } from "../../python/python-function.js";
+import { checkShellInputs, shellInputsQuery } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import {
@@ -45,18 +45,18 @@ type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHe
  *   function does not accept the inputs
  */
 export async function interpreterOf(definition: PythonMap): Promise<string | undefined> {
-  const facts = pythonFacts(definition.fn);
-  if (facts === undefined) return undefined;
-  modulesOf.delete(facts.target);
+  const info = pythonInfoOf(definition.fn);
+  if (info === undefined) return undefined;
+  modulesOf.delete(info.target);
   try {
-    return await checkedInterpreter(definition, facts);
+    return await checkedInterpreter(definition, info);
   } finally {
     // A plan needs the modules even if the calls run on Dask's workers or no calls are left.
-    if (!modulesOf.has(facts.target)) await findModules(facts, definition.cwd ?? process.cwd());
+    if (!modulesOf.has(info.target)) await findModules(info, definition.cwd ?? process.cwd());
   }
 }
 
-async function checkedInterpreter(definition: PythonMap, facts: PythonFacts) {
+async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInfo) {
   const { inputs, options, isHere, cwd = process.cwd() } = definition;
   if (!isHere && options.python === undefined && (await goesToDask(options))) {
     if (options.callsPerProcess === undefined) return undefined;
@@ -74,16 +74,16 @@ async function checkedInterpreter(definition: PythonMap, facts: PythonFacts) {
   const isStored = runsStoredModules(definition);
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
-  const question = isStored ? undefined : shellInputsQuestion(facts, { count, argumentsOf });
-  const search = { mayBeElsewhere, needsModule, isStored, cwd, question };
-  const { executable, calls } = await findInterpreter(options.python ?? true, facts, search);
-  checkShellInputs(facts, calls);
+  const query = isStored ? undefined : shellInputsQuery(info, { count, argumentsOf });
+  const search = { mayBeElsewhere, needsModule, isStored, cwd, query };
+  const { executable, calls } = await findInterpreter(options.python ?? true, info, search);
+  checkShellInputs(info, calls);
   return executable;
 }
 
 /** @throws ArgumentError for a JavaScript function, which shares its process with the worker */
 export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" | "options">): void {
-  if (options.callsPerProcess === undefined || pythonFacts(fn) || commandSpec(fn)) return;
+  if (options.callsPerProcess === undefined || pythonInfoOf(fn) || commandSpec(fn)) return;
   throw new ArgumentError(
     (spell) =>
       `${spell("callsPerProcess")} is for Python functions: leave it out, or run the JavaScript ` +
@@ -137,11 +137,11 @@ export function pythonSpecOf(
   executable: string,
   sources?: readonly Source[],
 ): PythonSpec {
-  const facts = pythonFacts(fn) as PythonFacts;
+  const info = pythonInfoOf(fn) as PythonFunctionInfo;
   const modules =
-    sources ?? pythonCodeFiles(facts.target).modules.flatMap((path) => readSource(path) ?? []);
+    sources ?? pythonCodeFiles(info.target).modules.flatMap((path) => readSource(path) ?? []);
   const served = {
-    ...placedFunction(facts, cwd),
+    ...placedFunction(info, cwd),
     texts: textsOf(modules),
     form: pickledOf(fn) && options.output === "memory" ? "bytes" : formOf(options),
     rank: rankOf(storageRules(options).layout?.slot),
@@ -156,7 +156,7 @@ export function pythonSpecOf(
     executable,
     cwd,
     served,
-    keywords: facts.keywords,
+    keywords: info.keywords,
     callsPerProcess: options.callsPerProcess,
     slots,
     memoryBytes,

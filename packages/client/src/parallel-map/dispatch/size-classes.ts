@@ -90,10 +90,10 @@ export function neededBy(requests: CallRequests, indexes: readonly number[]): st
   const largest = largestOf(requests, indexes);
   const amounts = new Map<string, string[]>();
   // Prefer the resources in which calls differ.
-  const telling = sizeNames.filter((name) =>
+  const differing = sizeNames.filter((name) =>
     requests[name]?.values.some((value) => value < (largest[name] as number)),
   );
-  for (const name of telling.length > 0 ? telling : sizeNames) {
+  for (const name of differing.length > 0 ? differing : sizeNames) {
     const [given, most] = [requests[name], largest[name]];
     if (given === undefined || !most) continue;
     const origin = originOf(given, indexes.find((at) => given.values[at] === most) as number);

@@ -18,7 +18,7 @@ import {
   packedBytes,
   type TaskBatch,
 } from "../../graph/task-batch.js";
-import { lookForTeams } from "../../mpi/look-for-teams.js";
+import { checkTeams } from "../../mpi/check-teams.js";
 import type { FutureRecord } from "../../shell/future-record.js";
 import type { Session } from "../../shell/session.js";
 import { packContext } from "../../shell/submit.js";
@@ -61,7 +61,7 @@ export class TaskSender implements CallSender {
    * (the serialized function and shared arguments).
    */
   #kept: FutureRecord | undefined;
-  #hasToldRemaining = false;
+  #hasReportedRemaining = false;
   /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */
   readonly #warnings = new Set<string>();
 
@@ -72,7 +72,7 @@ export class TaskSender implements CallSender {
     this.#faults = new TaskFaults(client);
     const isPython = task.python !== undefined;
     void watchSlots(client, listener, { isPython, signal: this.#over.signal });
-    void lookForTeams(client.session, task.options.ranks);
+    void checkTeams(client.session, task.options.ranks);
   }
 
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
@@ -95,11 +95,11 @@ export class TaskSender implements CallSender {
     for (const taskId of taskIds) this.#forget(taskId, false);
   }
 
-  tellRemaining({ tasks, slots }: RemainingTasks): void {
+  reportRemaining({ tasks, slots }: RemainingTasks): void {
     const session = this.#session;
     if (session.isDask || !session.isConnected) return;
-    if (tasks === 0 && !this.#hasToldRemaining) return;
-    this.#hasToldRemaining = tasks > 0;
+    if (tasks === 0 && !this.#hasReportedRemaining) return;
+    this.#hasReportedRemaining = tasks > 0;
     const { prefix, python } = this.#task;
     const work = python ? { name: python.prefix, lang: "py" } : { name: prefix };
     session.say({ op: "remaining-tasks", tasks, slots, ...work });
@@ -111,7 +111,7 @@ export class TaskSender implements CallSender {
   }
 
   close(): void {
-    this.tellRemaining(noneHeldBack);
+    this.reportRemaining(noneHeldBack);
     this.#over.abort();
     this.cancel([...this.#records.keys()]);
     this.#keep(undefined);
@@ -141,7 +141,7 @@ export class TaskSender implements CallSender {
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);
     this.#session.assertOpen();
     this.#warnOfSize(template);
-    this.#tellSize(batches, packedArgs);
+    this.#warnOfLargeArguments(batches, packedArgs);
     // The user's placement options apply to the Python calls. The tasks that store their results may run
     // anywhere.
     const placed = python === undefined ? options : { priority: options.priority };
@@ -276,7 +276,7 @@ export class TaskSender implements CallSender {
     this.#session.warnOnce("large-shared", message);
   }
 
-  #tellSize(batches: readonly CallBatch[], packedArgs: readonly PackedValue[]): void {
+  #warnOfLargeArguments(batches: readonly CallBatch[], packedArgs: readonly PackedValue[]): void {
     let bytes = 0;
     for (const { frames } of packedArgs) for (const frame of frames) bytes += frame.byteLength;
     const calls = batches.reduce((sum, { indexes }) => sum + indexes.length, 0);

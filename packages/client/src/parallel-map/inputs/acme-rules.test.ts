@@ -130,8 +130,8 @@ test.each<[string, ComputeMapOptions, string[]]>([
   ],
   ["attributes without HDF5", { output: "memory", attributes: { by: "me" } }, ["attributes"]],
 ])("what does nothing is a warning and no error: %s", (_, options, names) => {
-  const told = names.map((name) => `${name} does nothing with output "${options.output}"`);
-  expect(storageRules(options).notes).toEqual(told);
+  const reported = names.map((name) => `${name} does nothing with output "${options.output}"`);
+  expect(storageRules(options).notes).toEqual(reported);
 });
 
 test.each<[keyof ComputeMapOptions, unknown, string]>([

@@ -27,7 +27,7 @@ export class CallSizes {
   /** The objects currently being traversed, to detect cycles. */
   readonly #path: object[] = [];
   /** The number of objects visited so far. */
-  #looks = 0;
+  #visitCount = 0;
 
   /** Returns the large values among a call's arguments, or undefined if there are none. */
   of(row: readonly unknown[]): CallSize | undefined {
@@ -57,7 +57,7 @@ export class CallSizes {
   #sizeOf(value: object, objects: number): Readonly<Size> {
     const known = this.#known.get(value);
     if (known !== undefined) return known;
-    const looksBefore = this.#looks++;
+    const visitsBefore = this.#visitCount++;
     let size: Size;
     if (
       ArrayBuffer.isView(value) ||
@@ -74,7 +74,7 @@ export class CallSizes {
     const { bytes, bufferBytes, large } = size;
     if (bytes >= inputLimits.largeValueBytes)
       size = { ...nothing, large: [...large, { bytes, bufferBytes }] };
-    if (size.large.length > 0 || this.#looks - looksBefore > inputLimits.sizeKeptObjects)
+    if (size.large.length > 0 || this.#visitCount - visitsBefore > inputLimits.sizeKeptObjects)
       this.#known.set(value, size);
     return size;
   }

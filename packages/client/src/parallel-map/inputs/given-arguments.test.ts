@@ -44,8 +44,8 @@ test("shows only the type of a value that throws when inspected", () => {
 });
 
 test("reads only the displayed fields of a large object", () => {
-  let looks = 0;
-  const get = () => looks++;
+  let reads = 0;
+  const get = () => reads++;
   const wide = Object.defineProperties(
     {},
     Object.fromEntries(
@@ -53,6 +53,6 @@ test("reads only the displayed fields of a large object", () => {
     ),
   );
   const text = argumentsText([[wide], wide]);
-  expect(looks).toBeLessThanOrEqual(2 * storageLimits.argumentFields);
+  expect(reads).toBeLessThanOrEqual(2 * storageLimits.argumentFields);
   expect(text.length).toBeLessThanOrEqual(storageLimits.argumentsChars + 1);
 });

@@ -17,7 +17,7 @@ import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../../command/command.js";
 import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import type { CallRequests } from "./call-requests.js";
 import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
@@ -34,7 +34,7 @@ export function takeInputs(fn: AnyFunction, inputs: Inputs): Inputs {
   // The constructor copied the lists, but only shallowly.
   const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
   const open = inputs.columns.map((column) => (isOpen(column) ? column.values : undefined));
-  const captured = pythonFacts(fn) === undefined ? fn : undefined;
+  const captured = pythonInfoOf(fn) === undefined ? fn : undefined;
   const taken = snapshot.take({ open, shared: inputs.shared, captured });
   const columns = inputs.columns.map((column, at) => {
     const values = taken.open[at];

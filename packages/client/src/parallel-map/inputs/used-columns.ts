@@ -5,7 +5,7 @@ import { keyOf } from "@acme/calls";
 import { parametersOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import { templatesOf } from "../../command/program-calls.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import { pythonParameters } from "../../python/shell-inputs.js";
 
 /**
@@ -40,8 +40,8 @@ export async function namesColumn(
   python: string | true,
 ): Promise<boolean> {
   if (commandSpec(fn) !== undefined) return usesColumn(fn, field ?? at, column);
-  const facts = pythonFacts(fn);
-  if (facts !== undefined) return (await pythonParameters(facts, python))?.includes(column) ?? true;
+  const info = pythonInfoOf(fn);
+  if (info !== undefined) return (await pythonParameters(info, python))?.includes(column) ?? true;
   const parameters = parametersOf(fn);
   if (parameters === undefined) return true;
   const pattern = parameters[at]?.name ?? "";

@@ -3,9 +3,9 @@
 import { LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
-import { computeOptionNames, type Reader, spellingFor } from "@acme/runtime/text";
+import { computeOptionNames, type Frontend, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
-import type { CallNeeds, JobWish, ProvideOptions } from "../../provide-options.js";
+import type { CallNeeds, MapJobOptions, ProvideOptions } from "../../provide-options.js";
 import type { ClusterHandle } from "../../target.js";
 import type { TaskOptions } from "../../task-options.js";
 import { optionLimits } from "./limits.js";
@@ -18,7 +18,7 @@ import { optionLimits } from "./limits.js";
  * await map.compute({ cpusPerCall: 4, memPerCall: "8 GB", walltime: "2:00:00", prologue: "module load fsl" });
  * ```
  */
-export interface MapClusterOptions extends JobWish {
+export interface MapClusterOptions extends MapJobOptions {
   /** Number of CPUs per call. Sets `slots`, `OMP_NUM_THREADS` and similar variables. */
   readonly cpusPerCall?: number | undefined;
   /** Memory per call, in bytes or such as `"8 GB"`. Sets `memoryBytes`. */
@@ -46,7 +46,7 @@ export interface SizedOptions
   readonly parallelism?: number | undefined;
   readonly interactive?: boolean | undefined;
   readonly progress?: boolean | undefined;
-  readonly advice?: Reader;
+  readonly advice?: Frontend;
 }
 
 /** @throws ArgumentError */
@@ -94,7 +94,7 @@ function callNeeds(options: SizedOptions): CallNeeds | undefined {
 }
 
 /** Describes the cluster that a map should start for the given number of calls. */
-export function clusterWish(
+export function clusterRequestOf(
   options: SizedOptions,
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
@@ -117,7 +117,7 @@ export function clusterWish(
     jobOptions,
     setupTimeout,
     interactive,
-    advice: options.advice,
+    optionStyle: options.advice,
     isQuiet: options.progress === false,
   };
 }

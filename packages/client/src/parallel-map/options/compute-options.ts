@@ -22,7 +22,7 @@ import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { type MapClusterOptions, refuseContradictions, taskNeeds } from "./cluster-options.js";
-import type { Coordinator } from "./coordinator-facts.js";
+import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
 import { checkOf } from "./option-checks.js";
 
@@ -202,7 +202,7 @@ export interface MapDefinition {
   /** Estimates the bytes of memory that a worker needs, by running a few calls on this machine. */
   readonly estimateMemory?: () => Promise<number | undefined>;
   /** Whether the start time or dependency in the job options has been satisfied. The map's clusters set this flag. */
-  readonly delayedStart?: { hasCome: boolean };
+  readonly startCondition?: { isMet: boolean };
   /** Whether the job options were inherited from the run that is being resumed. */
   readonly keepsJobOptions?: boolean;
   /** The positions of the only calls that may be computed. By default, all may. */

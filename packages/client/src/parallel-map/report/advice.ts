@@ -6,7 +6,7 @@ import type { AcmeError } from "@acme/protocol";
 import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
-import { counted, isInShell, type Reader, shellQuote, spellingFor } from "@acme/runtime/text";
+import { counted, type Frontend, isInShell, shellQuote, spellingFor } from "@acme/runtime/text";
 import type { MapFailure } from "../errors/map-errors.js";
 
 /**
@@ -14,7 +14,7 @@ import type { MapFailure } from "../errors/map-errors.js";
  *
  * @param name - the function's name, needed if the folder holds several runs
  */
-export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
+export function howToGoOn(folder: string, reader?: Frontend, name?: string): string {
   if (reader === "sbatch") return `to compute the rest: repeat ${commandText("acme")} sbatch`;
   if (reader === "shell") {
     const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
@@ -51,7 +51,7 @@ export function howToDebug(
     arrayIndex,
   }: Pick<MapFailure, "index" | "taskId" | "arrayIndex">,
   run: DebuggedRun | undefined,
-  reader?: Reader,
+  reader?: Frontend,
 ): string {
   const ways = reader === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
@@ -70,7 +70,7 @@ export function howToDebug(
  *
  * @param name - as for {@link howToGoOn}
  */
-export function howToReadWarnings(id: number, folder: string, reader?: Reader, name?: string) {
+export function howToReadWarnings(id: number, folder: string, reader?: Frontend, name?: string) {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   // The terminal of a notebook or program may be in another folder.
   const run = isInShell(reader) ? asTyped(folder) : shellQuote(folder);
@@ -81,7 +81,7 @@ export function howToReadWarnings(id: number, folder: string, reader?: Reader, n
 export function howToShowWarnings(options: {
   readonly verbose?: boolean | undefined;
   readonly progress?: boolean | undefined;
-  readonly advice?: Reader;
+  readonly advice?: Frontend;
 }): string {
   const why = "this map keeps no logs: to read the warnings, run it with";
   if (options.advice === "shell") return `${why} --output files`;
@@ -96,7 +96,7 @@ export function howToShowWarnings(options: {
 }
 
 /** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link howToGoOn}. */
-export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
+export function howToFollow(folder: string, reader?: Frontend, name?: string): string[] {
   if (reader === "python") {
     return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
@@ -144,13 +144,13 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 }
 
 /** Returns instructions for viewing the results of a run. `name` is as for {@link howToGoOn}. */
-export function howToSee(folder: string, reader?: Reader, name?: string): string {
+export function howToSee(folder: string, reader?: Frontend, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   return `to see the results: .results, .table() or .report() of the map, or of ${openRunText(folder, name)}`;
 }
 
 /** Explains that the function stored with the run is used, regardless of later edits to its file. */
-export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
+export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Frontend): string {
   const name = fn.name || "the function";
   const stored = `running the version of ${name} that is stored with the run`;
   if (reader === "python") return stored;
@@ -162,7 +162,7 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: R
 }
 
 /** Warns that results are reused although their inputs could not be fully compared. */
-export function uncomparedText(results: number, reader?: Reader): string {
+export function uncomparedText(results: number, reader?: Frontend): string {
   const place = spellingFor(reader)("outputDir");
   return (
     `using ${counted(results, "result")} of an earlier run again; inputs that are read only once ` +
@@ -183,7 +183,7 @@ function shortPath(path: string): string {
 const asTyped = (folder: string): string => shellQuote(shortPath(folder));
 
 /** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
-export function adviseReader<T>(error: T, reader: Reader): T {
+export function adviseReader<T>(error: T, reader: Frontend): T {
   // Errors that come back from workers have kept their fields, but not their class.
   const {
     message = "",

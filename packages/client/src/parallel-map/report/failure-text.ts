@@ -121,7 +121,7 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
   const place = worker === "" ? "" : `on ${host}`;
-  const facts = [tries, place, job].filter((fact) => fact !== "").join(", ");
+  const facts = [tries, place, job].filter((detail) => detail !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indented(indented(logTail.trimEnd()))}`;
   const head = `${callName(failure, isPython)}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indented(stackText(error))}${log}`;

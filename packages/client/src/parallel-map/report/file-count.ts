@@ -2,7 +2,7 @@
 import { ArgumentError } from "@acme/protocol";
 import { type FileOutputKind, packLimits } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { type Reader, spellingFor } from "@acme/runtime/text";
+import { type Frontend, spellingFor } from "@acme/runtime/text";
 
 /** @throws ArgumentError for more calls than a run folder can have */
 export function refuseTooManyCalls(count: number): void {
@@ -23,10 +23,10 @@ export function refuseTooManyCalls(count: number): void {
 export function manyFilesText(
   calls: number,
   kind: FileOutputKind | undefined,
-  reader: Reader,
+  reader: Frontend,
 ): string | undefined {
   const withLogs = 2 * calls;
-  if (kind === "packed" || !Number.isFinite(calls) || withLogs <= packLimits.filesTold)
+  if (kind === "packed" || !Number.isFinite(calls) || withLogs <= packLimits.fileCountWarning)
     return undefined;
   const option = spellingFor(reader)('output: "packed"', "--pack");
   return (

@@ -1,10 +1,10 @@
 // Detects from environment variables that a map which starts its own cluster would leave the enclosing
 // SLURM allocation idle.
-import { counted, type Reader, spellingFor } from "@acme/runtime/text";
+import { counted, type Frontend, spellingFor } from "@acme/runtime/text";
 
 interface MapPlace {
   readonly local?: boolean | undefined;
-  readonly advice?: Reader;
+  readonly advice?: Frontend;
 }
 
 /** Returns the warning, or undefined if there is no allocation or it is being used. */

@@ -7,7 +7,7 @@ import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type LinkReason, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, standardError } from "@acme/runtime";
-import { counted, type Reader } from "@acme/runtime/text";
+import { counted, type Frontend } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
@@ -54,7 +54,7 @@ export class RunPrinter {
   readonly #prints: boolean;
   /** If false, only warnings and errors are printed. If true, details and the output of calls are too. */
   readonly #verbose: boolean | undefined;
-  readonly #reader: Reader;
+  readonly #reader: Frontend;
   /** The cluster's dashboard. Undefined until calls are sent, and then null until it is worth showing. */
   dashboard: Session["dashboard"] | undefined;
   /** Receives messages whether or not they are printed. */
@@ -70,7 +70,7 @@ export class RunPrinter {
     how: {
       readonly prints: boolean;
       readonly verbose?: boolean | undefined;
-      readonly reader?: Reader;
+      readonly reader?: Frontend;
     },
   ) {
     this.#name = name;
@@ -80,7 +80,7 @@ export class RunPrinter {
     this.#reader = how.reader;
   }
 
-  say(text: string, level: LogLevel = "INFO"): void {
+  print(text: string, level: LogLevel = "INFO"): void {
     this.log?.line(level, text);
     const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
     // Always mark warnings for Python. A notebook shows only the latest unmarked message, and only in its
@@ -88,18 +88,18 @@ export class RunPrinter {
     const warnsPython = this.#reader === "python" && level === "WARNING";
     if (!warnsPython && (!this.#prints || isQuiet)) return;
     this.#bar?.clear();
-    tell(warnsPython ? `WARNING: ${text}` : text);
+    printLine(warnsPython ? `WARNING: ${text}` : text);
   }
 
   /** Writes to the log file, and prints only in verbose mode. */
   detail(text: string): void {
-    if (this.#verbose === true) this.say(text);
+    if (this.#verbose === true) this.print(text);
     else this.log?.line("INFO", text);
   }
 
   /** Advises which resources to request. That matters only if this session has run calls in batch jobs. */
   resourceAdvice(text: string): void {
-    if (this.#inJobs) this.say(text);
+    if (this.#inJobs) this.print(text);
     else this.detail(text);
   }
 
@@ -108,21 +108,22 @@ export class RunPrinter {
     this.log?.line("WARNING", text);
     if (!this.#prints && (this.#reader ?? "program") === "program") return;
     this.#bar?.clear();
-    tell(`WARNING: ${text}`);
+    printLine(`WARNING: ${text}`);
   }
 
   /** Wraps a memory estimate with progress messages. The wrapper returns undefined if the trial calls fail. */
   estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
     return async () => {
-      this.say("running a few calls locally to estimate their memory use");
+      this.print("running a few calls locally to estimate their memory use");
       try {
         const bytes = await estimateMemory();
-        if (bytes) this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
+        if (bytes)
+          this.print(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
         return bytes;
       } catch (error) {
         // This is only a warning, since the function may need something that exists only on compute nodes.
         const [why] = (error instanceof Error ? error.message : String(error)).split("\n");
-        this.say(`calls cannot be tried here (${why})`, "WARNING");
+        this.print(`calls cannot be tried here (${why})`, "WARNING");
         return undefined;
       }
     };
@@ -149,13 +150,13 @@ export class RunPrinter {
     const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
     const start = `${calls} of ${this.#name} on ${where}`;
     this.#inJobs = inJobs;
-    if (inJobs) this.say(start);
+    if (inJobs) this.print(start);
     else this.detail(start);
     if (cluster !== undefined) this.#introduceCluster(cluster);
     const spread = inputsText(description);
-    if (isGuessed) this.say(spread);
+    if (isGuessed) this.print(spread);
     else if (spread !== "") this.detail(spread);
-    for (const note of notes) this.say(note, "WARNING");
+    for (const note of notes) this.print(note, "WARNING");
     if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
   }
 
@@ -174,7 +175,7 @@ export class RunPrinter {
       // The link works only with its token, which must stay out of files that others may read.
       if (!this.#showsProgress || !standardError.isTTY) return;
       this.#bar?.clear();
-      for (const line of dashboardLines(dashboard, address, true)) tell(line);
+      for (const line of dashboardLines(dashboard, address, true)) printLine(line);
     };
     this.#dashboardTimer = setTimeout(show, messageLimits.dashboardAfterMs).unref();
   }
@@ -191,30 +192,30 @@ export class RunPrinter {
   }
 
   failures(run: FailedRun): void {
-    this.say(failureText(run), "WARNING");
+    this.print(failureText(run), "WARNING");
   }
 
-  results(finished: FinishedFolder, reader?: Reader): void {
+  results(finished: FinishedFolder, reader?: Frontend): void {
     const { container, paths, nameInFolder } = finished;
     const { done } = this.#report;
     this.log?.line("ANNOUNCE", this.#doneText(done));
-    this.say(summaryText(this.#name, this.#report, container.path ?? paths.folder));
-    this.#sayWhatIsApart(finished, reader);
-    if (done > 0) this.say(howToSee(paths.folder, reader, nameInFolder));
+    this.print(summaryText(this.#name, this.#report, container.path ?? paths.folder));
+    this.#printStorageNotes(finished, reader);
+    if (done > 0) this.print(howToSee(paths.folder, reader, nameInFolder));
   }
 
   /** Reports that the container holds only links, so that the user does not copy it alone and delete the folder. */
   links({ container: { linkedBecause, lacksView }, paths }: FinishedFolder): void {
     if (linkedBecause === undefined) return;
     const text = linksText(paths, linkedBecause, lacksView);
-    this.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
+    this.print(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
     // A full disk is reported even in quiet mode. Unlike the documented size limit, the user cannot foresee
     // it.
     if (linkedBecause === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
   }
 
   /** Reports results that are missing from the container, or stored in a form that the user may not expect. */
-  #sayWhatIsApart({ container, paths }: FinishedFolder, reader?: Reader): void {
+  #printStorageNotes({ container, paths }: FinishedFolder, reader?: Frontend): void {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
@@ -222,7 +223,7 @@ export class RunPrinter {
     const hasAllFields = fields?.leftOut.length === 0;
     if (reader === "python") {
       const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
-      if (fallbacks.length > 0 && !hasAllFields) this.say(`${text}; .results has them in full`);
+      if (fallbacks.length > 0 && !hasAllFields) this.print(`${text}; .results has them in full`);
       return;
     }
     if (others.length > 0 && !hasAllFields) {
@@ -230,9 +231,9 @@ export class RunPrinter {
       const how = isPacked
         ? "readResults reads all from the packs beside it"
         : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", storageLimits.fallbacksTold)}`;
-      this.say(`the container lacks ${what} of the results; ${how}`, "WARNING");
+      this.print(`the container lacks ${what} of the results; ${how}`, "WARNING");
     }
-    if (rows !== undefined) this.say(rowsText(rows, reader));
+    if (rows !== undefined) this.print(rowsText(rows, reader));
     if (pickles.length === 0) return;
     const pickled =
       pickles.length === 1
@@ -240,14 +241,14 @@ export class RunPrinter {
         : `${pickles.length} results are Python-only objects, stored as pickles`;
     if (isPacked) {
       const text = `${pickled} in the packs in ${payload}`;
-      this.say(
+      this.print(
         `${text}: read them in Python with acme_js.open_run(${JSON.stringify(folder)}).results`,
         "WARNING",
       );
       return;
     }
     const example = JSON.stringify(join(payload, pickles[0] as string));
-    this.say(
+    this.print(
       `${pickled} in ${payload}: ` +
         `${firstOf(pickles, ", ", storageLimits.fallbacksTold)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
@@ -258,14 +259,14 @@ export class RunPrinter {
   interrupted(signalName: string): void {
     this.#bar?.breakLine();
     const how = signalName === "SIGINT" ? "Ctrl-C" : signalName;
-    tell(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
+    printLine(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
   }
 
   /** Prints the final counts of an interrupted run, including calls that finished during cancellation. */
   leaving({ done, failed }: Pick<MapReport, "done" | "failed">, howToGoOn: string): void {
     const failures = failed === 0 ? "" : `, ${failed} failed`;
-    tell(this.#doneText(done) + failures);
-    if (howToGoOn !== "") tell(howToGoOn);
+    printLine(this.#doneText(done) + failures);
+    if (howToGoOn !== "") printLine(howToGoOn);
   }
 
   #doneText(done: number): string {
@@ -277,13 +278,13 @@ export class RunPrinter {
   }
 }
 
-const rowsText = ([rows, length]: readonly [number, number], reader: Reader): string =>
+const rowsText = ([rows, length]: readonly [number, number], reader: Frontend): string =>
   `a list of ${rows} lists is ${rows} outputs, result_0 to result_${rows - 1}; to store a matrix, return ` +
   `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give ` +
   (reader === "shell"
     ? `--result-shape _,${rows},${length}`
     : `resultShape: [null, ${rows}, ${length}]`);
 
-function tell(text: string): void {
+function printLine(text: string): void {
   standardError.write(`acme: ${text}\n`);
 }

@@ -60,7 +60,7 @@ export class MapReportBuilder implements MapReport {
   }
 
   /** The fields needed to format a failure message. */
-  get facts() {
+  get failureSummary() {
     const { total: count, done, failures, failedIndexes, failuresOfKind } = this;
     return { count, done, failures, failedIndexes, failuresOfKind };
   }

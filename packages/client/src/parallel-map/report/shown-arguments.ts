@@ -5,7 +5,7 @@ import { argumentNames, argumentsText, passedCount, pythonText, pythonValueText 
 import { storageLimits } from "@acme/runs/limits";
 import { shortenMiddle } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
-import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
@@ -21,13 +21,13 @@ export function shownArgumentsOf(
   error?: Error,
 ): ShownArguments {
   const args = argumentsToShow(inputs, row).slice(0, passedCount(inputs));
-  const facts = pythonFacts(fn);
-  if (facts === undefined) return { args };
+  const info = pythonInfoOf(fn);
+  if (info === undefined) return { args };
   const positional = pickledOf(fn)?.positional;
   if (positional === undefined) {
     // Only Python knows whether the function takes named inputs as keywords or as one dict. Without its
     // answer, as after a crash, assume that those of the shell are keywords.
-    const named = Number(facts.keywords[namedArgumentsMarker] ?? 0);
+    const named = Number(info.keywords[namedArgumentsMarker] ?? 0);
     const { positionalCount = args.length - named } = (error ?? {}) as { positionalCount?: number };
     return { args, pythonArguments: pythonArgumentsText(args, positionalCount) };
   }

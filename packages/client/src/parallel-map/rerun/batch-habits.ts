@@ -3,9 +3,9 @@
 // calls.
 
 import type { Template } from "@acme/calls";
-import { type Reader, spellingFor } from "@acme/runtime/text";
+import { type Frontend, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { shownPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
@@ -86,7 +86,7 @@ function ownText(fn: MapDefinition["fn"]): CodeText {
     const fixed = (word: Template) => word.filter((part) => typeof part === "string").join("");
     return { name: "the command", text: spec.args.map(fixed).join("\n") };
   }
-  const target = pythonFacts(fn)?.target;
+  const target = pythonInfoOf(fn)?.target;
   const source = target?.type === "source" ? target.source.text : "";
   const ofPython =
     pickledOf(fn)
@@ -127,7 +127,7 @@ function findUses(
   });
 }
 
-function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Reader): string {
+function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Frontend): string {
   const option = spellingFor(reader)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
   const remedy = isProgram
     ? `set it from an input with ${option}`
@@ -146,7 +146,7 @@ function jobWarning({ name, variable }: Use, isProgram: boolean): string {
   );
 }
 
-function directiveWarnings(texts: readonly CodeText[], reader: Reader): string[] {
+function directiveWarnings(texts: readonly CodeText[], reader: Frontend): string[] {
   const script = texts.find(({ text }) => directive.test(text));
   if (script === undefined) return [];
   const spell = spellingFor(reader);

@@ -2,7 +2,7 @@
 
 import { relative } from "node:path";
 import {
-  type CallFacts,
+  type BuiltinValues,
   CommandInputError,
   commandLine,
   DeclaredFileError,
@@ -36,7 +36,7 @@ interface RunSeed {
   readonly outputDir: string | null;
 }
 
-export const callFacts = ({ seed, outputDir }: RunSeed, taskId: number): CallFacts => ({
+export const builtinValuesFor = ({ seed, outputDir }: RunSeed, taskId: number): BuiltinValues => ({
   taskId,
   seed: seedOf(seed, taskId),
   seed31: seed31Of(seed, taskId),
@@ -59,7 +59,11 @@ export function callFilesOf(
     if (spec === undefined && declared === undefined) {
       return { values: row, folder: cwd, log: undefined, needs: [], makes: [] };
     }
-    const call = { inputs: allArguments(inputs, row), facts: callFacts(run, taskId), folder: cwd };
+    const call = {
+      inputs: allArguments(inputs, row),
+      facts: builtinValuesFor(run, taskId),
+      folder: cwd,
+    };
     const line = spec && commandLine(spec, call);
     const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
     const patterns = (kind: "needs" | "makes") => {

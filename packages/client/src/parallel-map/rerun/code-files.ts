@@ -6,7 +6,7 @@ import type { ScriptFiles } from "@acme/calls";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import { programFiles } from "./program-files.js";
 import { pythonCodeFiles } from "./python-files.js";
 import { isStorableModule } from "./stored-code.js";
@@ -47,7 +47,7 @@ type Frames = readonly Uint8Array[];
  */
 export function codeFiles(fn: AnyFunction, frames?: Frames, inputs?: Frames): CodeFiles {
   if (commandSpec(fn) !== undefined) return commandFilesOf(fn);
-  const target = pythonFacts(fn)?.target;
+  const target = pythonInfoOf(fn)?.target;
   if (target !== undefined) return { ...noCodeFiles, ...pythonCodeFiles(target) };
   if (frames === undefined) return noCodeFiles;
   const modules = (inputs ? [frames, inputs] : [frames]).flatMap(moduleFilesOf);

@@ -30,7 +30,7 @@ import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { withoutLists } from "./grown-lists.js";
 import { runsStoredModules } from "./python-files.js";
-import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
+import { inspectFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
 import { type Code, isRestored, storedPickled } from "./stored-code.js";
 
 /** A serialized map and the state of its run. */
@@ -89,7 +89,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     : codeFiles(map.fn, given.code.frames, given.inputs.frames);
   const lookedMs = Date.now();
   const activeUntilMs = activeUntil(state, results);
-  const files = await lookAtFiles({
+  const files = await inspectFiles({
     map,
     storedRun,
     calls,
@@ -125,7 +125,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   const stored = {
     revision: storedRun.run.revision ?? 0,
     accepted: storedRun.calls,
-    files: files.facts,
+    files: files.fileState,
     hasNoFileTable: record.isFirst,
   };
   const planWith = (other: Partial<DesiredState>) =>

@@ -36,7 +36,7 @@ import type { CodeFiles } from "./code-files.js";
 const openToAll = 0o1002;
 
 /** The recorded and current state of the run's files. */
-interface Looking {
+interface FileInspection {
   readonly record: FileRecord;
   readonly survey: FileSurvey;
   readonly observations: Observations;
@@ -83,7 +83,7 @@ export class Dependencies {
   /** The number of calls that use each group, or Infinity for groups shared by all calls. */
   readonly uses = new Map<FileGroup, number>();
   readonly #map: MapDefinition & { readonly cwd: string };
-  readonly #looking: Looking;
+  readonly #inspection: FileInspection;
   readonly #ofCode: ReadonlySet<string>;
   /** Matches the files that a batch script visibly writes. Undefined for any other map. */
   readonly #isWrittenByScript: ((path: string) => boolean) | undefined;
@@ -100,12 +100,12 @@ export class Dependencies {
   #begunMs = 0;
   #folderRoom: number = rerunLimits.folderFiles;
 
-  constructor(map: MapDefinition & { readonly cwd: string }, looking: Looking) {
+  constructor(map: MapDefinition & { readonly cwd: string }, inspection: FileInspection) {
     this.#map = map;
-    this.#looking = looking;
+    this.#inspection = inspection;
     const written = commandSpec(map.fn)?.script?.files.written;
     this.#isWrittenByScript = written && picomatch([...written], { dot: true });
-    this.#ofCode = new Set([...looking.code.scripts, ...looking.code.data]);
+    this.#ofCode = new Set([...inspection.code.scripts, ...inspection.code.data]);
   }
 
   /**
@@ -113,13 +113,13 @@ export class Dependencies {
    *
    * @returns the needed files, some of which may be missing
    */
-  async look({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
+  async inspectCallFiles({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
     this.#begunMs = Date.parse(run.created) - rerunLimits.clockSkewMs;
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
     // A command sees only the arguments that appear in its command line.
-    const shared = commandSpec(fn) === undefined ? inputs.shared : this.#looking.code.folders;
+    const shared = commandSpec(fn) === undefined ? inputs.shared : this.#inspection.code.folders;
     const values = count > 0 ? shared : [];
     const named = this.#named({ values, folder: cwd, log: undefined, makes: [] });
     this.#shared = this.#sharedGroups([...named, ...this.#globGroups()]);
@@ -146,7 +146,7 @@ export class Dependencies {
 
   /** Merges individual files into one group, which is compared once for all calls. */
   #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
-    const { survey, code } = this.#looking;
+    const { survey, code } = this.#inspection;
     const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
     const { mentioned = [] } = code;
     for (const path of mentioned) survey.lookAt(path);
@@ -177,14 +177,14 @@ export class Dependencies {
     const found = statOf(path);
     if (found?.isDirectory()) return this.#ofPath.set(path, this.#folderGroup(path)).get(path);
     const stamp = found?.isFile() ? stampFrom(path, found) : undefined;
-    if (!this.#looking.survey.lookAtNamed(path, stamp)) return undefined;
+    if (!this.#inspection.survey.lookAtNamed(path, stamp)) return undefined;
     const group = { kind: "named", files: [path] } as const;
     this.#ofPath.set(path, group);
     return group;
   }
 
   #folderGroup(folder: string): FileGroup | undefined {
-    const { observations } = this.#looking;
+    const { observations } = this.#inspection;
     // Skip folders such as `.` and `/` that contain the whole project, whose logs and notes change
     // constantly.
     const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
@@ -202,7 +202,7 @@ export class Dependencies {
   /** Whether a batch script has a `mkdir` for this folder, which did not exist when the run began. */
   #isCreatedByScript(folder: string): boolean {
     const { created = [] } = commandSpec(this.#map.fn)?.script?.files ?? {};
-    const { table, isFirst } = this.#looking.record;
+    const { table, isFirst } = this.#inspection.record;
     if (isFirst || table.latest(folderListing(folder)) !== undefined) return false;
     // NFS 3 does not know when a folder was created.
     const isNewer = (statOf(folder)?.birthtimeMs || Number.POSITIVE_INFINITY) >= this.#begunMs;
@@ -212,10 +212,13 @@ export class Dependencies {
   /** Returns one group for each folder with globs, unless that folder is already watched as a whole. */
   #globGroups(): FileGroup[] {
     const byFolder = new Map<string, string[]>();
-    for (const { folder, pattern } of this.#looking.code.globs ?? [])
+    for (const { folder, pattern } of this.#inspection.code.globs ?? [])
       addTo(byFolder, folder, pattern);
     return [...byFolder].flatMap(([folder, patterns]) => {
-      if (this.#ofPath.get(folder) !== undefined || this.#looking.observations.appeared.has(folder))
+      if (
+        this.#ofPath.get(folder) !== undefined ||
+        this.#inspection.observations.appeared.has(folder)
+      )
         return [];
       this.#ofGlobs.add(folderListing(folder));
       const names = patterns.flatMap((pattern) => globMatches(folder, pattern));
@@ -225,7 +228,7 @@ export class Dependencies {
 
   /** @param all - names relative to the folder; undefined if there are too many */
   #listedGroup(folder: string, all: readonly string[] | undefined): FileGroup | undefined {
-    const { survey } = this.#looking;
+    const { survey } = this.#inspection;
     const names = all?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
     if (names === undefined || names.length > this.#folderRoom) {
       this.largeFolders.add(folder);
@@ -242,7 +245,7 @@ export class Dependencies {
   #needed({ path }: FilePattern, files: readonly string[]): FileGroup {
     const known = this.#ofPattern.get(path);
     if (known !== undefined) return known;
-    const { survey } = this.#looking;
+    const { survey } = this.#inspection;
     for (const file of files) survey.lookAtNamed(file);
     const listing = files[0] === path ? undefined : `${path}/`;
     if (listing !== undefined) {
@@ -262,7 +265,7 @@ export class Dependencies {
         const count = filesOf(pattern)?.length;
         const path = shownPath(pattern.path, this.#map.cwd);
         if (count === undefined) missing.set(at, `${path} is missing`);
-        else if (count < (this.#looking.record.products.get(pattern.path) ?? 0)) {
+        else if (count < (this.#inspection.record.products.get(pattern.path) ?? 0)) {
           missing.set(at, `files of ${path} are missing`);
         }
       }
@@ -297,7 +300,7 @@ export class Dependencies {
     calls,
     writes,
   }: EndedCalls): Pick<FilesLine, "appeared" | "changed"> {
-    const { record, survey, observations } = this.#looking;
+    const { record, survey, observations } = this.#inspection;
     const { table, watched } = record;
     const folders = new Set(watched?.folders.map(folderListing));
     const [appeared, changed]: [string[], string[]] = [[], []];
@@ -333,7 +336,7 @@ export class Dependencies {
    * script, somebody may have added it instead, which shifts the indices.
    */
   #outputGuess({ kind, files, listing = "" }: FileGroup, calls: number): (path: string) => boolean {
-    const { record, observations } = this.#looking;
+    const { record, observations } = this.#inspection;
     if (kind !== "folder" || this.#isWrittenByScript === undefined) return () => kind === "folder";
     const isOutput = (path: string) =>
       observations.appeared.has(path) || observations.wrote.has(path);

@@ -2,7 +2,7 @@
 // the same item, so the user can keep its result.
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { type FileFacts, type FileGroup, type FileStamp, rerunLimits } from "@acme/runs";
+import { type FileGroup, type FileStamp, type FileStates, rerunLimits } from "@acme/runs";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 
 const newline = 0x0a;
@@ -17,7 +17,7 @@ export function continues(content: Uint8Array, { bytes, sha256 }: FileStamp): bo
 /** @param revisions - those under which the run's results were computed */
 export function grownLists(
   paths: readonly string[],
-  { table, present }: FileFacts,
+  { table, present }: FileStates,
   revisions: ReadonlySet<number>,
 ): string[] {
   return paths.filter((path) => {

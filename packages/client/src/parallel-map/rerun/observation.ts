@@ -1,7 +1,7 @@
 // Decides whether the files of a map's programs and compiled libraries are observed, and reports what was not.
 import { launchers, observationOff, observerLibrary, observerLimits } from "@acme/calls";
 import { loadConfig } from "@acme/config";
-import { type FileFacts, firstOf, type Observations, type WatchedFiles } from "@acme/runs";
+import { type FileStates, firstOf, type Observations, type WatchedFiles } from "@acme/runs";
 import { counted } from "@acme/runtime/text";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
@@ -48,7 +48,7 @@ export const fullyObservedIn =
   (
     { gaps }: Observations,
     watched: WatchedFiles | undefined,
-  ): NonNullable<FileFacts["isFullyObserved"]> =>
+  ): NonNullable<FileStates["isFullyObserved"]> =>
   ({ revision, endedMs }) =>
     !gaps.has(revision) && !predatesObservation(endedMs, watched);
 

@@ -10,7 +10,7 @@ import {
 } from "@acme/runs";
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import { batchHabitWarnings } from "./batch-habits.js";
 import { shownPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
@@ -98,7 +98,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
 function grownOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"] {
   const outdated = [...compared.plan.outdated.values()].flat();
   const revisions = new Set(outdated.flatMap((id) => compared.results.get(id)?.revision ?? []));
-  const grown = grownLists(compared.codeFiles.data, compared.files.facts, revisions);
+  const grown = grownLists(compared.codeFiles.data, compared.files.fileState, revisions);
   const pendingWithout = (lists: string[]) => new Set(compared.planWithout(lists).pending);
   if (grown.length === 0) return undefined;
   const others = pendingWithout(grown);
@@ -119,12 +119,12 @@ function scriptCallsOf({ plan, calls }: Comparison): NonNullable<UpdatePlan["scr
 
 /** Whether the map's function is Python's, and the files that it opens are recorded. On Dask's workers they are not. */
 const isObservedPython = ({ fn, options }: MapInFolder): boolean =>
-  pythonFacts(fn) !== undefined && typeof options.python === "string";
+  pythonInfoOf(fn) !== undefined && typeof options.python === "string";
 
 /** Returns why files that programs or compiled libraries open may be unknown. Undefined if they are all known. */
 function gapsOf(map: MapInFolder, { plan, files, calls, results, record }: Comparison) {
   if (!isObservedPython(map) && commandSpec(map.fn) === undefined) return undefined;
-  const { observations } = files.facts;
+  const { observations } = files.fileState;
   const pending = new Set(plan.pending);
   let earlier = 0;
   for (let at = 0; at < plan.kept + pending.size; at++) {
@@ -137,7 +137,7 @@ function gapsOf(map: MapInFolder, { plan, files, calls, results, record }: Compa
 }
 
 function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
-  const { observations } = files.facts;
+  const { observations } = files.fileState;
   const groups = [...files.dependencies.uses.keys()];
   const filesOf = (kind: FileGroup["kind"]) =>
     new Set(groups.flatMap((group) => (group.kind === kind ? group.files : []))).size;

@@ -2,11 +2,11 @@
 // interpreter. Workers record the modules that calls actually import.
 
 import { delimiter, dirname, resolve } from "node:path";
-import type { PythonTarget } from "../../python/python-facts.js";
+import type { PythonTarget } from "../../python/function-info.js";
 import {
   modulesOf,
   pickledOf,
-  pythonFacts,
+  pythonInfoOf,
   sourceFile,
   type UsersModule,
 } from "../../python/python-function.js";
@@ -50,6 +50,6 @@ function neighboursByText(target: PythonTarget): UsersModule[] {
 export function runsStoredModules({ fn, options }: Pick<MapDefinition, "fn" | "options">): boolean {
   const { update, plan, acceptNewCode } = options.resume ?? {};
   const takesFiles = update || plan || acceptNewCode;
-  const hasModules = pythonFacts(fn)?.target.type === "module" || pickledOf(fn) !== undefined;
+  const hasModules = pythonInfoOf(fn)?.target.type === "module" || pickledOf(fn) !== undefined;
   return hasModules && isRestored(fn) && !takesFiles;
 }

@@ -8,8 +8,8 @@ import {
   anyCall,
   anyEditor,
   type DesiredState,
-  type FileFacts,
   type FileRecord,
+  type FileStates,
   FileSurvey,
   type FilesLine,
   type HashFiles,
@@ -17,7 +17,7 @@ import {
   type Move,
   moveBetween,
   type Observations,
-  type ResultFacts,
+  type ResultInfo,
   readObservations,
   rerunLimits,
   type StoredRun,
@@ -28,7 +28,7 @@ import { existsNow } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
 import { type NeededFiles, shownPath } from "./call-files.js";
@@ -57,7 +57,7 @@ interface FilesRequest {
   readonly map: MapInFolder;
   readonly storedRun: StoredRun;
   readonly calls: MatchedCalls;
-  readonly results: ReadonlyMap<number, ResultFacts>;
+  readonly results: ReadonlyMap<number, ResultInfo>;
   readonly record: FileRecord;
   readonly observations: Observations;
   readonly code: Pick<CodeFiles, "scripts" | "data" | "folders" | "globs" | "mentioned">;
@@ -73,7 +73,7 @@ export interface RunFiles {
   readonly survey: FileSurvey;
   readonly dependencies: Dependencies;
   readonly needed: NeededFiles;
-  readonly facts: FileFacts;
+  readonly fileState: FileStates;
   /** The file-related fields of the plan's `DesiredState`. */
   readonly ofMap: Pick<
     DesiredState,
@@ -83,13 +83,13 @@ export interface RunFiles {
   readonly unrecorded: readonly FilesLine[];
 }
 
-export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
+export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const { map, storedRun, calls, results, record, observations, code, activeUntilMs } = request;
   const named = callsNameFor(arrayIndicesOf(map), calls);
   const survey = new FileSurvey(record.table);
-  const looking = { record, survey, observations, code };
-  const dependencies = new Dependencies(map, looking);
-  const needed = await dependencies.look(storedRun, calls);
+  const inspection = { record, survey, observations, code };
+  const dependencies = new Dependencies(map, inspection);
+  const needed = await dependencies.inspectCallFiles(storedRun, calls);
   const unrecorded = request.hasUnwatchedCalls ? unwatchedLines(request, dependencies) : [];
   for (const line of unrecorded) observations.add(line);
   let count = 0;
@@ -116,7 +116,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
     dependencies,
     needed,
     unrecorded,
-    facts: {
+    fileState: {
       ...{ table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
       code: new Set([...code.scripts, ...code.data]),
       ...(commandSpec(map.fn) && {
@@ -143,7 +143,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
  */
 function lostOutputs(
   { map, calls, results, observations }: FilesRequest,
-  isIgnored: FileFacts["isIgnored"],
+  isIgnored: FileStates["isIgnored"],
 ): Map<number, string> {
   const lost = new Map<number, string>();
   for (let at = 0; map.options.resume?.needsOutputs && at < map.inputs.count; at++) {
@@ -167,7 +167,7 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
   const revision = storedRun.run.revision ?? 0;
   const calls = [...results.values()].filter((result) => result.revision === revision).length;
   const { watched } = request.record;
-  const isObservable = commandSpec(map.fn) !== undefined || pythonFacts(map.fn) !== undefined;
+  const isObservable = commandSpec(map.fn) !== undefined || pythonInfoOf(map.fn) !== undefined;
   const isObserved =
     isObservable && watched?.observedSinceMs !== undefined && !observations.gaps.has(revision);
   const hasAllAttempts = watched?.countsAttempts && !observations.hasLostAttempts(revision);
@@ -219,7 +219,7 @@ function productsOfReturning(
 function ignoring(
   given: string | readonly string[] | undefined,
   cwd: string,
-): FileFacts["isIgnored"] {
+): FileStates["isIgnored"] {
   const patterns = [given ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
   if (patterns.length === 0) return () => false;
   const globs = patterns

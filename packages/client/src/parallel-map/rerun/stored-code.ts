@@ -30,8 +30,8 @@ import {
 import { commandOf, commandSpec } from "../../command/command.js";
 import { changedVariables } from "../../command/program-calls.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import type { PythonFacts } from "../../python/python-facts.js";
-import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
+import type { PythonFunctionInfo } from "../../python/function-info.js";
+import { python, pythonFromText, pythonInfoOf } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { changedParts, partlyCompared } from "./pickled-changes.js";
 import { formerMapOf } from "./pickled-map.js";
@@ -71,15 +71,15 @@ export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promis
   if (known !== undefined) return known;
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
-  const facts = pythonFacts(fn);
-  if (facts === undefined) return codeOf((await packFunction(fn, { snapshot })).frames);
-  const code = await pythonCode(facts);
+  const info = pythonInfoOf(fn);
+  if (info === undefined) return codeOf((await packFunction(fn, { snapshot })).frames);
+  const code = await pythonCode(info);
   const formerParts = formerMapOf(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
 
-async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
+async function pythonCode({ target, keywords }: PythonFunctionInfo): Promise<Code> {
   const { [namedArgumentsMarker]: _, ...hashed } = keywords;
   const stored = await encodeValue({ target, keywords }, { refOf });
   // Hash the fingerprints, since the pickle of a function differs between processes.
@@ -93,7 +93,7 @@ async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
 const encodeParts = (parts: PickledFunction["parts"]) =>
   encodeValue(Object.entries(parts).sort(), { refOf });
 
-const pickledIn = ({ target }: Partial<PythonFacts> = {}) =>
+const pickledIn = ({ target }: Partial<PythonFunctionInfo> = {}) =>
   target?.type === "source" ? target.source.pickled : undefined;
 
 const codeOf = (frames: Frames): Code => ({
@@ -125,11 +125,13 @@ async function readCode(
   if (command !== undefined) return { ...(await commandCode(command)), command };
   const isMarked =
     data?.keywords?.[namedArgumentsMarker] !== undefined || pickledIn(data) !== undefined;
-  return isMarked ? { ...(await pythonCode(data as PythonFacts)), frames } : codeOf(frames);
+  return isMarked ? { ...(await pythonCode(data as PythonFunctionInfo)), frames } : codeOf(frames);
 }
 
 /** The keyword arguments of a run's Python function; none for any other function. */
-export async function storedKeywords(storedRun: StoredRun): Promise<PythonFacts["keywords"]> {
+export async function storedKeywords(
+  storedRun: StoredRun,
+): Promise<PythonFunctionInfo["keywords"]> {
   return (await dataIn((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
 }
 
@@ -151,7 +153,7 @@ export async function storedPickled(storedRun: StoredRun): Promise<PickledFuncti
 export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec | undefined> =>
   (await readCode(storedRun, undefined)).command;
 
-type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
+type StoredData = Partial<PythonFunctionInfo> & { readonly command?: CommandSpec };
 
 async function dataIn(frames: Frames): Promise<StoredData | undefined> {
   try {
@@ -245,7 +247,7 @@ export async function restoreFunction(
     if (reload) reloaded.add(stored);
     return stored as AnyFunction;
   }
-  const { target, keywords } = stored as PythonFacts;
+  const { target, keywords } = stored as PythonFunctionInfo;
   if (target.type === "module") {
     const named = python(`${target.module}:${target.name}`).with(keywords);
     if (!reload && (await hasStoredModules(storedRun))) restored.set(named, read);

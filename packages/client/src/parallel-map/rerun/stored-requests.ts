@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { type CallsName, NoRunError, type Ownership, type StoredRun } from "@acme/runs";
 import { existsNow, removeFileSync } from "@acme/runtime/files";
-import type { Reader } from "@acme/runtime/text";
+import type { Frontend } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { earlierOptions } from "../options/earlier-options.js";
@@ -54,7 +54,7 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
 export async function storedAdvice(
   usages: CallUsages,
   storedRun: StoredRun,
-  reader: Reader,
+  reader: Frontend,
   named: CallsName,
 ) {
   const requests = orElse(() => storedRequests(storedRun), undefined);

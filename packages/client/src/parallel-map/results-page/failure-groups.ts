@@ -82,10 +82,10 @@ function commonConditions(
     // Estimate the probability of a coincidence, since a few calls always share some range.
     const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
     const isExact = narrowed.length === rows.length && fitted < rows.length;
-    const isTold =
+    const isSignificant =
       narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
-    if (isTold) matching = narrowed;
-    return isTold;
+    if (isSignificant) matching = narrowed;
+    return isSignificant;
   });
 }
 

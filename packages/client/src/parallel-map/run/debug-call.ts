@@ -18,7 +18,7 @@ import { holdsSourceText } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { findInterpreter } from "../../python/interpreter.js";
-import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import { taskOfMap } from "../dispatch/map-cluster.js";
 import { pythonSpecOf } from "../dispatch/python-route.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
@@ -91,7 +91,7 @@ export async function debugCall(
   try {
     const sent = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
     const [value] = (await task(sent, ...(shared as never[]))).values;
-    return { state: "returned", text: pythonFacts(run.fn) ? String(value) : valueText(value) };
+    return { state: "returned", text: pythonInfoOf(run.fn) ? String(value) : valueText(value) };
   } catch (error) {
     return { state: "failed", text: errorText(adviseReader(error, reader)) };
   }
@@ -115,9 +115,9 @@ function refuseRun(storedRun: StoredRun): void {
 }
 
 /** Restores the map after setting the working directory and environment, which modules may read when they load. */
-async function restoreHere({ run, paths }: StoredRun, tell: DebugOptions["tell"]) {
+async function restoreHere({ run, paths }: StoredRun, print: DebugOptions["tell"]) {
   const cwd = workingFolder(run.place, paths.folder);
-  if (cwd !== process.cwd()) tell(`working in ${cwd}`);
+  if (cwd !== process.cwd()) print(`working in ${cwd}`);
   process.chdir(cwd);
   // Use the same thread limits as a worker.
   for (const name of threadVariables) process.env[name] ??= "1";
@@ -154,14 +154,14 @@ async function differences({ fn, options: { prologue = [], ranks } }: RestoredMa
  * file is gone.
  */
 async function isStoredCode(fn: AnyFunction): Promise<boolean> {
-  if (pythonFacts(fn) !== undefined) return pickledOf(fn) !== undefined || isRestored(fn);
+  if (pythonInfoOf(fn) !== undefined) return pickledOf(fn) !== undefined || isRestored(fn);
   return commandSpec(fn) === undefined && holdsSourceText((await storedCodeOf(fn)).frames);
 }
 
 /** Returns a function that runs the call attached to the terminal. */
 async function attached(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
   const { tell, handOverTerminal } = options;
-  const [facts, program] = [pythonFacts(run.fn), commandSpec(run.fn)];
+  const [facts, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
   if (options.inspect && (facts ?? program) !== undefined) {
     const way = facts ? "in Python, use breakpoint()" : "a program's command line is printed";
     throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${way}`);

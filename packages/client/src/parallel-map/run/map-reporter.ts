@@ -15,7 +15,7 @@ import type { MapReportBuilder } from "../report/run-report.js";
 import { shownArgumentsText } from "../report/shown-arguments.js";
 
 /** The sources of the reported status. */
-interface ToldRun {
+interface ReportedRun {
   readonly name: string;
   readonly report: MapReportBuilder;
   readonly calls: Pick<CallDispatcher, "mapId" | "argumentsOf">;
@@ -32,16 +32,16 @@ interface ToldRun {
 export class MapReporter {
   readonly #id = randomUUID();
   readonly #session: Pick<Session, "call">;
-  readonly #run: ToldRun;
+  readonly #run: ReportedRun;
   readonly #startedMs: number;
   readonly #reportCommand: string | null;
   readonly #timer: NodeJS.Timeout;
   /** Failures that the scheduler has not yet acknowledged. */
-  readonly #untold: FailedCall[] = [];
-  #telling: Promise<void> | undefined;
+  readonly #unreported: FailedCall[] = [];
+  #reporting: Promise<void> | undefined;
 
   /** Starts periodic reporting. A very short run is reported only once, by `end`. */
-  constructor(session: Pick<Session, "call">, run: ToldRun) {
+  constructor(session: Pick<Session, "call">, run: ReportedRun) {
     this.#session = session;
     this.#run = run;
     const { report, folder } = run;
@@ -51,13 +51,13 @@ export class MapReporter {
       : null;
     report.onFailure = (failure) => {
       if (report.failed > messageLimits.failuresWritten) return;
-      this.#untold.push(
+      this.#unreported.push(
         failedCall(failure, folder?.container.isPacked ? undefined : folder?.paths),
       );
     };
     this.#timer = setInterval(() => {
-      this.#telling ??= this.#tell().finally(() => {
-        this.#telling = undefined;
+      this.#reporting ??= this.#report().finally(() => {
+        this.#reporting = undefined;
       });
     }, messageLimits.newsMs).unref();
   }
@@ -65,23 +65,23 @@ export class MapReporter {
   /** Sends the final status. Waits briefly for the reply, since the client may be closed next. */
   async end(): Promise<void> {
     clearInterval(this.#timer);
-    const told = Promise.resolve(this.#telling).then(() => this.#tell());
+    const reported = Promise.resolve(this.#reporting).then(() => this.#report());
     await new Promise((resolve) => {
       const timer = setTimeout(resolve, messageLimits.newsMs);
-      void told.then(resolve).finally(() => clearTimeout(timer));
+      void reported.then(resolve).finally(() => clearTimeout(timer));
     });
   }
 
-  async #tell(): Promise<void> {
+  async #report(): Promise<void> {
     try {
       const longest = await this.#longestCalls();
       do {
-        const failures = this.#untold.slice(0, messageLimits.failuresInNews);
+        const failures = this.#unreported.slice(0, messageLimits.failuresInNews);
         const status = mapStatus(this.#id, this.#startedMs, this.#run);
         const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
         await this.#ask({ op: "log_event", topic: "acme-map", msg });
-        this.#untold.splice(0, failures.length);
-      } while (this.#untold.length >= (this.#isOver ? 1 : messageLimits.failuresInNews));
+        this.#unreported.splice(0, failures.length);
+      } while (this.#unreported.length >= (this.#isOver ? 1 : messageLimits.failuresInNews));
     } catch {
       // If the scheduler is unreachable, the next update tries again.
     }
@@ -109,7 +109,7 @@ export class MapReporter {
   }
 }
 
-function mapStatus(id: string, startedMs: number, run: ToldRun): Omit<MapStatus, "failures"> {
+function mapStatus(id: string, startedMs: number, run: ReportedRun): Omit<MapStatus, "failures"> {
   const { name, report, folder } = run;
   const { total, done, failed, errorKinds, elapsedMs } = report;
   const state = stateOf(report);

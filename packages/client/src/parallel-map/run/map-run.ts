@@ -9,7 +9,7 @@ import type { Client } from "../../client.js";
 import { commandNotes, commandSpec } from "../../command/command.js";
 import { InterruptedError } from "../../errors.js";
 import { packerOf } from "../../graph/packers.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
@@ -19,7 +19,7 @@ import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js
 import { namingFullDisk } from "../errors/disk-full.js";
 import { ClosedRunError, type MapFailure } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
-import { clusterNotes, clusterWish } from "../options/cluster-options.js";
+import { clusterNotes, clusterRequestOf } from "../options/cluster-options.js";
 import {
   type CallResult,
   leavesFiles,
@@ -222,7 +222,7 @@ export class MapRun<R, O extends Output = "files">
       this.#printer.interrupted(name);
       this.#interrupt.abort(new InterruptedError(name));
       await computing.catch(() => {});
-      await this.#tellWhatIsDone();
+      await this.#printFinalCounts();
     };
     const unhandle = isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
     try {
@@ -265,7 +265,7 @@ export class MapRun<R, O extends Output = "files">
       if ((this.#session?.settled.size ?? 0) === inputs.count) return await this.#handOut(calls);
       if (withoutPython !== undefined) throw withoutPython.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
-        this.#printer.say(storedFunctionText(fn, options.advice));
+        this.#printer.print(storedFunctionText(fn, options.advice));
       if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
     } catch (error) {
@@ -285,7 +285,7 @@ export class MapRun<R, O extends Output = "files">
     const { fn, options, coordinator } = this.#definition;
     // A coordinator skips the check: the interpreter was chosen at submission, and the files may have been
     // edited since.
-    if (pythonFacts(fn) === undefined || coordinator) return undefined;
+    if (pythonInfoOf(fn) === undefined || coordinator) return undefined;
     try {
       const python = await interpreterOf(this.#definition);
       // On Dask's workers each call is a separate task.
@@ -304,11 +304,11 @@ export class MapRun<R, O extends Output = "files">
   #hashOnCluster(signal: AbortSignal): HashFiles {
     const { options } = this.#definition;
     return (paths) => {
-      this.#printer.say(
+      this.#printer.print(
         `large files have new timestamps: workers are comparing the content of ${paths.length}`,
       );
-      const wish = clusterWish(options, paths.length, undefined);
-      const cluster = { ...options, wish, signal, stopClient: "auto" } as const;
+      const clusterRequest = clusterRequestOf(options, paths.length, undefined);
+      const cluster = { ...options, clusterRequest, signal, stopClient: "auto" } as const;
       return withClient(cluster, (client) => hashOnWorkers(client)(paths));
     };
   }
@@ -321,7 +321,7 @@ export class MapRun<R, O extends Output = "files">
       printer: this.#printer,
       folder: this.#session,
       // Results for a stacked array arrive as slices of that array, not as pickles.
-      isPickled: pythonFacts(this.#definition.fn) !== undefined && this.#storage.layout === null,
+      isPickled: pythonInfoOf(this.#definition.fn) !== undefined && this.#storage.layout === null,
       onResults: (results) => this.#queue.push(results as readonly CallResult<R, O>[]),
     });
   }
@@ -338,21 +338,21 @@ export class MapRun<R, O extends Output = "files">
     const habits = this.#session?.habits ?? batchHabitWarnings(this.#definition);
     for (const text of habits) this.#printer.warnOfResults(text);
     const { shown = [], details = [] } = this.#session?.planLines ?? {};
-    for (const line of shown) this.#printer.say(line);
+    for (const line of shown) this.#printer.print(line);
     for (const line of details) this.#printer.detail(line);
     if (inputs.isLazy && known > 0) {
-      this.#printer.say(uncomparedText(known, options.advice), "WARNING");
+      this.#printer.print(uncomparedText(known, options.advice), "WARNING");
     }
   }
 
   #showWarnings(): void {
-    for (const text of this.#session?.takeWarnings() ?? []) this.#printer.say(text, "WARNING");
+    for (const text of this.#session?.takeWarnings() ?? []) this.#printer.print(text, "WARNING");
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
   async #handOut(calls: CallDispatcher): Promise<void> {
     if (this.#definition.inputs.count === 0) {
-      this.#printer.say("there are no calls to make: an input list is empty");
+      this.#printer.print("there are no calls to make: an input list is empty");
       this.#report.end("complete");
       return this.#close("complete");
     }
@@ -370,14 +370,19 @@ export class MapRun<R, O extends Output = "files">
 
   async #onCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
     const { fn, inputs, options, estimateMemory, note, coordinator } = this.#definition;
-    if (note !== undefined) this.#printer.say(note);
+    if (note !== undefined) this.#printer.print(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const known = this.#session?.found ?? 0;
     const estimated = estimate && this.#printer.estimated(estimate);
-    const [{ wish }] = jobGroups(this.#definition, this.#session?.settled, estimated);
-    const { kept, batchSystem } = coordinator ?? wish;
+    const [{ clusterRequest }] = jobGroups(this.#definition, this.#session?.settled, estimated);
+    const { kept, batchSystem } = coordinator ?? clusterRequest;
     const local = coordinator ? batchSystem === undefined : options.local;
-    const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
+    const cluster = {
+      ...options,
+      local,
+      clusterRequest: { ...clusterRequest, kept, batchSystem },
+      signal: stop,
+    };
     const own = { definition: this.#definition, started: await this.#ahead };
     this.#ahead = undefined;
     await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, leave) => {
@@ -450,10 +455,10 @@ export class MapRun<R, O extends Output = "files">
     if (this.#session !== undefined) this.#printer.links(this.#session);
     this.#showWarnings();
     const warned = this.#calls?.warnedText;
-    if (warned !== undefined) this.#printer.say(warned, "WARNING");
+    if (warned !== undefined) this.#printer.print(warned, "WARNING");
     if (this.#report.failed > 0) {
       const run = {
-        ...this.#report.facts,
+        ...this.#report.failureSummary,
         name: this.#name,
         resultsContainer: this.resultsContainer,
         isPython: this.#definition.options.advice === "python",
@@ -482,7 +487,7 @@ export class MapRun<R, O extends Output = "files">
    * Prints the final counts after an interrupt. They are read from the folder, since calls may finish
    * during cancellation.
    */
-  async #tellWhatIsDone(): Promise<void> {
+  async #printFinalCounts(): Promise<void> {
     const { folder, name } = this.#session?.paths ?? {};
     const ended = folder && name ? await countEnded(folder, name) : undefined;
     // A run that had not begun has been removed, so it cannot be resumed.

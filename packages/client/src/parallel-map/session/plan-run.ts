@@ -36,7 +36,7 @@ import { storageLimits } from "@acme/runs/limits";
 import { existsNow } from "@acme/runtime/files";
 import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
-import { pickledOf, pythonFacts, sourceFile } from "../../python/python-function.js";
+import { pickledOf, pythonInfoOf, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { type Comparison, type ComparisonInput, compareRun } from "../rerun/compare-run.js";
@@ -237,7 +237,7 @@ export function nextRun(
   const { tidied, ...migrated } = migratedRun(before);
   const isRevised = needsRevision(planned);
   const revision = (before.revision ?? 0) + Number(isRevised);
-  const target = pythonFacts(map.fn)?.target;
+  const target = pythonInfoOf(map.fn)?.target;
   const count = map.inputs.isLazy ? before.count : map.inputs.count;
   const run: RunFile = {
     ...migrated,

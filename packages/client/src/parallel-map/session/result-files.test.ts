@@ -397,8 +397,11 @@ result = [names, [[plain(v) for v in c[()]] for c in columns], [str(c.dtype) for
     [1, 2, 3],
   ]);
   expect(found[3]).toMatchObject({ argument_1: "s03", argument_2: 0.5, argument_6: 3, task_id: 2 });
-  const { inputs: told } = await describeRun(outputDir);
-  expect(told).toMatchObject({ argument_1: ["s01", "Jürgen", "s03"], argument_2: [0.5, 0.5, 0.5] });
+  const { inputs: reported } = await describeRun(outputDir);
+  expect(reported).toMatchObject({
+    argument_1: ["s01", "Jürgen", "s03"],
+    argument_2: [0.5, 0.5, 0.5],
+  });
 });
 
 test("a second try of a call keeps the file of the first", async () => {

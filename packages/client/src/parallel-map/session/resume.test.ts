@@ -255,8 +255,8 @@ test("functions that share a folder have separate failure files", async () => {
   expect(await run(double, new Error("no fit"))).toEqual(["failures.json"]);
   expect(await run(plot)).toEqual(["failures.json"]);
   expect(await run(plot, new Error("no ink"))).toEqual(["failures.json", "failures_plot.json"]);
-  const told = readFileSync(join(outputDir, "failures_plot.json"), "utf8");
-  expect(JSON.parse(told)).toMatchObject({ function: "plot", failed: 1 });
+  const reported = readFileSync(join(outputDir, "failures_plot.json"), "utf8");
+  expect(JSON.parse(reported)).toMatchObject({ function: "plot", failed: 1 });
   expect((await describeRun(outputDir, { name: "plot" })).failuresFile).toMatch(/failures_plot/);
   expect(await run(double)).toEqual(["failures_plot.json"]);
 });
@@ -314,8 +314,8 @@ test("provenance.json records every session", async () => {
   await second.files.begin({ scheduler: "tls://here:2" });
   await second.compute(1);
   await second.end();
-  const told = JSON.parse(readFileSync(join(outputDir, "provenance.json"), "utf8"));
-  expect(told).toMatchObject({
+  const reported = JSON.parse(readFileSync(join(outputDir, "provenance.json"), "utf8"));
+  expect(reported).toMatchObject({
     function: "double",
     count: 5,
     seed: first.files.origin.seed,

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import type { CallJob } from "@acme/calls";
 import {
   argumentColumns,
-  type CallFacts,
   type CallList,
+  type CallMetadata,
   type ContainerContent,
   callsIn,
   dropCopied,
@@ -27,7 +27,7 @@ import {
   recordColumns,
   removeIfEmpty,
   removeTemporaries,
-  type SessionFacts,
+  type SessionLocation,
   type StoredResult,
   type StorePlace,
   sessionStart,
@@ -93,7 +93,7 @@ export class RunSession {
   readonly #shown: Set<string>;
   #accepted: AcceptedPlan | undefined;
   readonly #failures = new FailuresFile();
-  #where: SessionFacts | undefined;
+  #where: SessionLocation | undefined;
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
   /** The arguments read so far, if the inputs are lazy. */
@@ -286,7 +286,7 @@ export class RunSession {
    * @param client - the client whose workers are checked for access to the folder
    * @throws FolderNotSharedError; OutputExistsError if another process has created the container meanwhile
    */
-  async begin(where: SessionFacts, client?: Client): Promise<void> {
+  async begin(where: SessionLocation, client?: Client): Promise<void> {
     const { session, paths, isNew } = this;
     this.#where = where;
     // A tidied run has no payload folder until the plan is accepted.
@@ -314,7 +314,7 @@ export class RunSession {
   }
 
   /** Records a successful call. The journal is buffered, so this does no I/O unless the result file must be moved. */
-  finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
+  finished(index: number, written: WrittenResult, facts: CallMetadata = {}): void {
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
     const { revision = 0 } = this.#run.storedRun.run;
@@ -343,7 +343,7 @@ export class RunSession {
   }
 
   /** Returns the journal entry of a result that was kept from an earlier session. */
-  keptEntry(index: number): CallFacts | undefined {
+  keptEntry(index: number): CallMetadata | undefined {
     return this.#run.kept.get(index)?.entry;
   }
 

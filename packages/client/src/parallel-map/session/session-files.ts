@@ -16,7 +16,7 @@ import {
   Observations,
   type ObservedLine,
   plan,
-  type ResultFacts,
+  type ResultInfo,
   readSource,
   type Source,
   storedSource,
@@ -24,12 +24,12 @@ import {
 } from "@acme/runs";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
-import { pythonFacts } from "../../python/python-function.js";
+import { pythonInfoOf } from "../../python/python-function.js";
 import { shownPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
 import { pathsPerCall, whyUnobserved } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
-import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
+import { inspectFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
@@ -89,7 +89,7 @@ export class SessionFiles {
       return new SessionFiles(map, run, record, storedSources(storedRun, record));
     }
     const { record, files, codeFiles, plan, lookedMs } = planned.compared;
-    const { survey, dependencies, facts } = files;
+    const { survey, dependencies, fileState } = files;
     const enter = (path: string) =>
       record.table.accept(
         path,
@@ -105,15 +105,15 @@ export class SessionFiles {
       const now = survey.present.get(path);
       if (now !== undefined && !(latest && hasSameContent(latest, now))) enter(path);
     }
-    const modules = new Set([...codeFiles.modules, ...facts.observations.modulePaths()]);
+    const modules = new Set([...codeFiles.modules, ...fileState.observations.modulePaths()]);
     const sources = runsStoredModules(map)
       ? storedSources(storedRun, record)
       : [...modules].flatMap((path) => readSource(path) ?? []);
-    const isOnDask = pythonFacts(map.fn) !== undefined && typeof map.options.python !== "string";
+    const isOnDask = pythonInfoOf(map.fn) !== undefined && typeof map.options.python !== "string";
     const ofProgram = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
     const scripts = ofProgram.filter((path) => !codeFiles.rewritten?.includes(path));
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
-    const isObservable = !isOnDask && (commandSpec(map.fn) ?? pythonFacts(map.fn)) !== undefined;
+    const isObservable = !isOnDask && (commandSpec(map.fn) ?? pythonInfoOf(map.fn)) !== undefined;
     // Compile the library here, because the nodes may have no compiler.
     const isOff = isObservable && hasCalls && whyUnobserved(map.options) === observationOff;
     record.watched = isOnDask
@@ -184,7 +184,7 @@ export class SessionFiles {
   begin(client: Client | undefined): void {
     const hash = client === undefined ? hashHere : hashOnWorkers(client);
     this.#hashing = (async () => {
-      const { survey } = await this.#lookAgain(this.#run.kept, undefined, this.#run.planned);
+      const { survey } = await this.#recheckFiles(this.#run.kept, undefined, this.#run.planned);
       const large = await survey.hashRest((path) => this.record.table.latest(path) !== undefined);
       await survey.hashOnWorkers(large, hash);
       await this.save();
@@ -201,7 +201,7 @@ export class SessionFiles {
    * @returns warnings about the results, or undefined if no call was sent
    */
   async end(
-    results: ReadonlyMap<number, ResultFacts>,
+    results: ReadonlyMap<number, ResultInfo>,
     { waits }: { readonly waits: boolean },
   ): Promise<readonly string[] | undefined> {
     const { storedRun } = this.#run;
@@ -211,8 +211,8 @@ export class SessionFiles {
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
     if (waits) await this.#hashing;
     const observations = await observationsOf(storedRun, this.#map.cwd);
-    const files = await this.#lookAgain(results, observations, undefined);
-    const { survey, dependencies, facts, ofMap, unrecorded } = files;
+    const files = await this.#recheckFiles(results, observations, undefined);
+    const { survey, dependencies, fileState, ofMap, unrecorded } = files;
     const read = new Set(
       [...observations.reads(), ...observations.namedReads()].map(([path]) => path),
     );
@@ -233,7 +233,7 @@ export class SessionFiles {
       hasNoFileTable: false,
     };
     const { warnings } = plan(
-      { ...state, results: this.#byId(results), files: facts },
+      { ...state, results: this.#byId(results), files: fileState },
       {
         ...ofMap,
         missingProducts: new Map(),
@@ -271,7 +271,7 @@ export class SessionFiles {
     return { ...this.#run.storedRun.calls, ...none, firstChanged: undefined };
   }
 
-  #byId(results: ReadonlyMap<number, ResultFacts>): Map<number, ResultFacts> {
+  #byId(results: ReadonlyMap<number, ResultInfo>): Map<number, ResultInfo> {
     const { calls } = this.#run.storedRun;
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
@@ -282,8 +282,8 @@ export class SessionFiles {
    * @param observations - the file accesses that calls recorded; undefined before the calls have run, when
    *   only the files named in their arguments matter
    */
-  async #lookAgain(
-    results: ReadonlyMap<number, ResultFacts>,
+  async #recheckFiles(
+    results: ReadonlyMap<number, ResultInfo>,
     observations: Observations | undefined,
     planned: OwnedRun["planned"],
   ): Promise<RunFiles> {
@@ -292,7 +292,7 @@ export class SessionFiles {
     const map = this.#map;
     const { storedRun } = this.#run;
     const code = this.#run.planned?.compared.codeFiles ?? commandFilesOf(map.fn);
-    return lookAtFiles({
+    return inspectFiles({
       map,
       storedRun,
       calls: this.#sameCalls,

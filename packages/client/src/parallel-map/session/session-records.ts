@@ -1,7 +1,7 @@
 // Builds the records of a session (one start or resume of a run): a journal entry for each call, and an
 // entry in `provenance.json`.
 import {
-  type CallFacts,
+  type CallMetadata,
   type FailedEntry,
   type GitState,
   type WrittenResult,
@@ -14,7 +14,7 @@ import type { SessionSetup } from "./session-setup.js";
 export function doneEntry(
   call: { readonly id: number; readonly codeHash: string; readonly revision: number },
   written: WrittenResult,
-  { ms, ...where }: CallFacts,
+  { ms, ...where }: CallMetadata,
 ) {
   const { codeHash, isRows, small, content, packed, ...result } = written;
   const { id: i, revision } = call;

@@ -51,7 +51,7 @@ export async function readCallLog(
   let storedRun = await findRun(folder, { name });
   const isUnderWay = runWatch();
   let shown = "";
-  for (let looks = 1; ; looks++) {
+  for (let polls = 1; ; polls++) {
     const startMs = performance.now();
     // Read the run's state, then the call's state, then the log. In this order no output is missed if the
     // run or the call ends in between.
@@ -68,9 +68,9 @@ export async function readCallLog(
     if (added !== "") onOutput(added);
     shown = text;
     if (isLast) return outcomeOf(storedRun, call, mayGoOn);
-    if (looks === 1 && text === "") onWaiting();
-    const { lookMs, lookShare } = followLimits;
-    await sleep(Math.max(lookMs, (performance.now() - startMs) / lookShare));
+    if (polls === 1 && text === "") onWaiting();
+    const { pollMs, pollShare } = followLimits;
+    await sleep(Math.max(pollMs, (performance.now() - startMs) / pollShare));
     storedRun = await findRun(storedRun.paths.folder, { name: storedRun.paths.name });
   }
 }

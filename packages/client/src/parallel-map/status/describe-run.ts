@@ -23,7 +23,7 @@ import {
   type WhichRun,
   warningsOf,
 } from "@acme/runs";
-import type { Reader } from "@acme/runtime/text";
+import type { Frontend } from "@acme/runtime/text";
 import { howToReadWarnings } from "../report/advice.js";
 import { callsNameFor } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
@@ -139,7 +139,7 @@ export async function describeRun(
 export async function describeCalls(
   state: RunState,
   all: readonly CallState[],
-  reader: Reader = "shell",
+  reader: Frontend = "shell",
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
@@ -215,7 +215,7 @@ async function adviceOf(
   { journal, storedRun }: RunState,
   all: readonly CallState[],
   indices: readonly number[] | undefined,
-  reader: Reader,
+  reader: Frontend,
 ): Promise<string | null> {
   const usages = new CallUsages();
   usages.kills = journal.kills;
@@ -235,7 +235,7 @@ function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescri
 export function warnedLines(
   { warned, calls, done, failed }: Pick<RunDescription, "warned" | "calls" | "done" | "failed">,
   { paths }: StoredRun,
-  reader: Reader,
+  reader: Frontend,
 ): string[] {
   if (warned.length === 0) return [];
   const all = new WarnedCalls();

@@ -1,10 +1,10 @@
 // Limits for listing runs and following their logs.
 
 /**
- * `acme log --follow` polls every `lookMs`, or less often if polling would take more than `lookShare` of
+ * `acme log --follow` polls every `pollMs`, or less often if polling would take more than `pollShare` of
  * the time.
  */
-export const followLimits = Object.freeze({ lookMs: 250, lookShare: 0.2 });
+export const followLimits = Object.freeze({ pollMs: 250, pollShare: 0.2 });
 
 /** Limits for the list of a user's recent runs. */
 export const runListLimits = Object.freeze({

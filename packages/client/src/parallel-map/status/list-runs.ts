@@ -92,7 +92,7 @@ async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
   const place = { folder, function: entry.function, name };
   try {
     const storedRun = await runOf(entry);
-    return storedRun && { ...place, ...(await lookAt(storedRun)), started };
+    return storedRun && { ...place, ...(await inspectRun(storedRun)), started };
   } catch (error) {
     const counts = { calls: null, done: null, failed: null };
     const cause = (error as Error).message;
@@ -124,7 +124,7 @@ export interface SessionRecord {
 export const sessionsOf = ({ paths }: StoredRun): Promise<SessionRecord[]> =>
   sessionsIn(paths.provenance) as Promise<SessionRecord[]>;
 
-async function lookAt(storedRun: StoredRun) {
+async function inspectRun(storedRun: StoredRun) {
   const { paths, run } = storedRun;
   // Check the owner before reading the sessions, since an owner records its outcome before it releases the
   // run.

@@ -7,7 +7,6 @@ import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { causeOfDeath, isAlive } from "../core/run-jobs.js";
-import { type RunWait, waitOf } from "./outlook.js";
 import {
   type CoordinatorState,
   dashboardPath,
@@ -21,6 +20,7 @@ import {
   type Submission,
 } from "./records.js";
 import type { FoundSubmission } from "./submission.js";
+import { type RunWait, waitOf } from "./wait-reason.js";
 import { waitingFor } from "./waiting-submissions.js";
 
 /** The status of a detached run, as reported by {@link describeRun}. */
@@ -75,7 +75,8 @@ export async function statusOf(
 ): Promise<DetachedStatus> {
   const log = logOf(run);
   try {
-    const found = read(run, "-end") ?? (await lookAt(run, run.leftOut ? ownCounts(run) : counts));
+    const found =
+      read(run, "-end") ?? (await inspectRun(run, run.leftOut ? ownCounts(run) : counts));
     // Read the outcome again, since the run may have ended normally during the query.
     const queued = waitingFor(run).map(({ text }) => text);
     const { leftOut } = run;
@@ -102,7 +103,10 @@ function ownCounts(run: Submission): Counts {
   return { ended: done + failed, missing: calls - done - failed };
 }
 
-async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<DetachedStatus, "log">> {
+async function inspectRun(
+  run: FoundSubmission,
+  counts: Counts,
+): Promise<Omit<DetachedStatus, "log">> {
   if (run.otherOwner !== undefined) {
     const cause = `it has not recorded an end, and only ${run.otherOwner} can ask about its jobs`;
     return { state: "unknown", cause };

@@ -37,15 +37,15 @@ const isUuid = (id: unknown): boolean =>
  */
 export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   const { folder, records, name } = paths;
-  const told = read(paths, "");
-  if (told === undefined || !isUuid(told.id)) return undefined;
-  const kept = keptOf(told.id);
+  const stored = read(paths, "");
+  if (stored === undefined || !isUuid(stored.id)) return undefined;
+  const kept = keptOf(stored.id);
   const request = readJson<Request>(requestPath(kept.folder));
   // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
   // runs.
-  const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? told;
+  const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? stored;
   const isHere = isSamePlace(place, records);
-  const { outcomeJob, startsWaiting, leftOut } = request ?? told;
+  const { outcomeJob, startsWaiting, leftOut } = request ?? stored;
   const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...facts };
   if (!isHere && request !== undefined) {
@@ -56,7 +56,7 @@ export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   // A private record proves that the run is this user's, even on file systems that report the wrong file
   // owner.
   if (request !== undefined) return run;
-  const named: unknown = told.kept?.folder;
+  const named: unknown = stored.kept?.folder;
   const keptElsewhere = typeof named === "string" && named !== kept.folder ? named : undefined;
   return { ...run, keptElsewhere, otherOwner: otherOwnerOf([pathOf(paths, "")]) };
 }

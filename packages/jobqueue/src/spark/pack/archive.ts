@@ -30,7 +30,7 @@ export interface SparkPackFlags {
 export async function sparkPack(
   archive: string,
   { from, node: wanted }: SparkPackFlags,
-  tell: (text: string) => void,
+  print: (text: string) => void,
 ): Promise<void> {
   checkTarget(archive);
   const folder = resolve(from);
@@ -39,7 +39,7 @@ export async function sparkPack(
   await withNode(wanted, async (node) => {
     const entries = [...packedModules(modules, packagesOfAcme(modules)), ...program];
     await write(archive, [{ path: "node/bin/node", file: node.file }, ...entries]);
-    tell(report(archive, modules, node, entries));
+    print(report(archive, modules, node, entries));
   });
 }
 

@@ -19,7 +19,7 @@ export interface PackedNode {
 }
 
 /** The properties that a Node binary reports about itself. */
-export interface NodeFacts {
+export interface NodeInfo {
   readonly version: string;
   readonly platform: string;
   readonly arch: string;
@@ -32,7 +32,7 @@ const otherNode =
   "Name one that runs there: --node 22 (from npm), or --node FILE with an archive of nodejs.org, such as " +
   "node-v22.12.0-linux-x64.tar.xz";
 
-const factsProgram = `process.report.excludeNetwork = true;
+const nodeInfoProgram = `process.report.excludeNetwork = true;
 const { header, sharedObjects: libraries } = process.report.getReport();
 const { version, platform, arch } = process;
 console.log(JSON.stringify({ version, platform, arch, glibc: header.glibcVersionCompiler, libraries }));`;
@@ -106,7 +106,7 @@ function complaintOf(error: unknown): string {
 
 async function describeNode(file: string): Promise<PackedNode> {
   try {
-    const { stdout } = await execa(file, ["-e", factsProgram], { extendEnv: false, env: {} });
+    const { stdout } = await execa(file, ["-e", nodeInfoProgram], { extendEnv: false, env: {} });
     return judgeNode(file, JSON.parse(stdout));
   } catch (cause) {
     const arch = archOf(file);
@@ -122,7 +122,7 @@ async function describeNode(file: string): Promise<PackedNode> {
 const everywhere = /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
 
 /** Determines where a Node binary can run from the properties that it reports. */
-export function judgeNode(file: string, facts: NodeFacts): PackedNode {
+export function judgeNode(file: string, facts: NodeInfo): PackedNode {
   const { version, platform, arch, glibc, libraries } = facts;
   const name = `node ${version.slice(1)}`;
   const isLikeOurs = platform === process.platform && arch === process.arch;

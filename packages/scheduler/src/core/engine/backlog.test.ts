@@ -17,7 +17,7 @@ const clientLink = 2;
 function play(keys = keysPerStep) {
   const limits = { keysPerStep: keys, placementsPerStep: 7 };
   const state = newState({ id: "Scheduler-1", startedMs: 1, ...limits });
-  const told: OutMessage[] = [];
+  const reported: OutMessage[] = [];
   const computed: unknown[] = [];
   let most = 0;
   let steps = 0;
@@ -29,7 +29,7 @@ function play(keys = keysPerStep) {
       validate(state);
       steps += 1;
       most = Math.max(most, state.counters.transitions - before);
-      told.push(...(out.links.get(clientLink) ?? []));
+      reported.push(...(out.links.get(clientLink) ?? []));
       const messages = [];
       for (const message of out.links.get(workerLink) ?? []) {
         if (message.op !== "compute-task") continue;
@@ -49,13 +49,21 @@ function play(keys = keysPerStep) {
     client: "c" as never,
     acme: 1,
   });
-  const say = (...messages: ClientToScheduler[]) =>
+  const send = (...messages: ClientToScheduler[]) =>
     run({ type: "client-messages", link: clientLink, messages });
   const reset = () => {
     most = 0;
     steps = 0;
   };
-  return { state, told, computed, run, say, reset, figures: () => ({ most, steps }) };
+  return {
+    state,
+    reported,
+    computed,
+    run,
+    send,
+    reset,
+    figures: () => ({ most, steps }),
+  };
 }
 
 /** Each task needs the one `back` before it; those given are desired. */
@@ -92,54 +100,54 @@ const update = (graph: NativeGraph, sequence = 0): ClientToScheduler => ({
 });
 
 it("a graph larger than a step is applied in parts, and computes nothing twice", () => {
-  const { state, told, computed, say, figures, reset } = play(5);
+  const { state, reported, computed, send, figures, reset } = play(5);
   reset();
-  say(update(graphOf(100, 2, [99, 71])));
+  send(update(graphOf(100, 2, [99, 71])));
   expect(computed.length).toBe(new Set(computed).size);
-  const inMemory = told.flatMap((one) => (one.op === "key-in-memory" ? [one.key] : []));
+  const inMemory = reported.flatMap((one) => (one.op === "key-in-memory" ? [one.key] : []));
   expect(inMemory.sort()).toEqual(["f-71", "f-99"]);
-  expect(told.filter(({ op }) => op === "graph-received")).toHaveLength(1);
+  expect(reported.filter(({ op }) => op === "graph-received")).toHaveLength(1);
   expect(figures().steps).toBeGreaterThanOrEqual(10);
   expect(state.tasks.get("f-99" as never)?.retries).toBe(3);
   // What nobody wants is gone, what was held for later parts as well.
   expect([...state.tasks.keys()].filter((key) => key === "f-72")).toEqual([]);
-  say({ op: "client-releases-keys", keys: ["f-99", "f-71"] });
+  send({ op: "client-releases-keys", keys: ["f-99", "f-71"] });
   expect(state.tasks.size).toBe(0);
 });
 
 it("later messages wait behind a client's graph, and releases are split too", () => {
-  const { state, told, say, figures, reset } = play();
+  const { state, reported, send, figures, reset } = play();
   const keys = Array.from({ length: 100 }, (_, i) => `f-${i}`);
-  say(
+  send(
     update(graphOf(100, 100, "all")),
     { op: "report-key", key: "f-99" },
     { op: "report-key", key: "unknown" },
   );
-  expect(told.filter(({ op }) => op === "cancelled-keys")).toHaveLength(1);
-  expect(told.filter(({ op }) => op === "key-in-memory").length).toBeGreaterThanOrEqual(100);
+  expect(reported.filter(({ op }) => op === "cancelled-keys")).toHaveLength(1);
+  expect(reported.filter(({ op }) => op === "key-in-memory").length).toBeGreaterThanOrEqual(100);
   expect(state.counters.states.memory).toBe(100);
   reset();
-  say({ op: "client-releases-keys", keys }, { op: "report-key", key: "f-0" });
+  send({ op: "client-releases-keys", keys }, { op: "report-key", key: "f-0" });
   expect(state.tasks.size).toBe(0);
-  expect(told.at(-1)).toMatchObject({ op: "cancelled-keys", keys: ["f-0"] });
+  expect(reported.at(-1)).toMatchObject({ op: "cancelled-keys", keys: ["f-0"] });
   expect(figures().most).toBeLessThanOrEqual(2 * keysPerStep);
   expect(figures().steps).toBeGreaterThanOrEqual(10);
 });
 
 it("cancels many keys in pieces, beginning with those that would run last", () => {
-  const { state, told, run, say, figures, reset } = play();
+  const { state, reported, run, send, figures, reset } = play();
   const paused = {
     op: "worker-status-change" as const,
     status: "paused" as const,
     stimulus_id: "x" as never,
   };
   run({ type: "worker-messages", link: workerLink, messages: [paused] });
-  say(update(graphOf(100, 100, "all")));
+  send(update(graphOf(100, 100, "all")));
   reset();
   const keys = Array.from({ length: 100 }, (_, i) => `f-${i}`);
-  say({ op: "cancel-keys", keys, force: true }, { op: "report-key", key: "f-0" });
+  send({ op: "cancel-keys", keys, force: true }, { op: "report-key", key: "f-0" });
   expect(state.tasks.size).toBe(0);
-  const cancelled = told.flatMap((one) => (one.op === "cancelled-keys" ? one.keys : []));
+  const cancelled = reported.flatMap((one) => (one.op === "cancelled-keys" ? one.keys : []));
   // The answer to the last question comes last: nothing overtakes a cancel.
   expect(cancelled).toEqual([...keys.toReversed(), "f-0"]);
   expect(figures().most).toBeLessThanOrEqual(2 * keysPerStep);
@@ -147,9 +155,9 @@ it("cancels many keys in pieces, beginning with those that would run last", () =
 });
 
 it("a client that disconnects midway has its tasks released in parts", () => {
-  const { state, run, say, figures, reset } = play();
+  const { state, run, send, figures, reset } = play();
   const messages = [update(graphOf(100, 30, [99]), 0), { op: "close-client" as const }];
-  say(update(graphOf(100, 100, "all"), 0));
+  send(update(graphOf(100, 100, "all"), 0));
   reset();
   run(
     { type: "client-messages", link: clientLink, messages: messages as ClientToScheduler[] },
@@ -163,7 +171,7 @@ it("a client that disconnects midway has its tasks released in parts", () => {
 });
 
 it("a restart discards queued graphs, and notifies their client", () => {
-  const { state, told, run } = play();
+  const { state, reported, run } = play();
   const messages = [update(graphOf(100, 30, [99, 71])), update(graphOf(5, 5, [4]), 1)];
   run(
     { type: "client-messages", link: clientLink, messages },
@@ -174,7 +182,7 @@ it("a restart discards queued graphs, and notifies their client", () => {
       request: { op: "restart" },
     },
   );
-  const ops = told.map((one) => (one.op === "graph-received" ? one.sequence : one.op));
+  const ops = reported.map((one) => (one.op === "graph-received" ? one.sequence : one.op));
   expect(ops.filter((op) => typeof op === "number" || op === "restart")).toEqual([0, 1, "restart"]);
   expect(state.tasks.size).toBe(0);
 });

@@ -81,7 +81,10 @@ export function dropClient(turn: Turn, client: ClientState, reason: string): voi
   turn.state.clientOfLink.delete(client.link);
   client.link = -1;
   const { clientLingerMs } = turn.state.settings;
-  const lingerMs = Math.min(clientLingerMs, client.isOfTask ? coreLimits.taskLingerMs : Infinity);
+  const lingerMs = Math.min(
+    clientLingerMs,
+    client.isOfTask ? coreLimits.taskClientReconnectMs : Infinity,
+  );
   if (client.acme === 0 || lingerMs <= 0) {
     removeClient(turn, client, reason);
     return;
@@ -161,7 +164,7 @@ export function removeLingering(turn: Turn): void {
       else nextMs = Math.min(nextMs, client.lingerUntilMs);
     }
     // Batch deadlines that are close together, to avoid scanning all clients for each one.
-    state.nextLingerMs = Math.max(nextMs, turn.nowMs + coreLimits.lingerLookMs);
+    state.nextLingerMs = Math.max(nextMs, turn.nowMs + coreLimits.reconnectCheckMs);
     if (nextMs === Number.POSITIVE_INFINITY) state.nextLingerMs = nextMs;
   }
   wakeBy(turn, state.nextLingerMs);
@@ -301,11 +304,11 @@ function cancelKeys(turn: Turn, client: ClientState, message: CancelKeys): void 
     }
   }
   turn.aborts = true;
-  for (const [wanter, keys] of perClient) releaseAndTell(turn, wanter, keys, message, client);
+  for (const [wanter, keys] of perClient) releaseAndReport(turn, wanter, keys, message, client);
   turn.aborts = false;
 }
 
-function releaseAndTell(
+function releaseAndReport(
   turn: Turn,
   client: ClientState,
   keys: readonly WireKey[],
@@ -321,11 +324,11 @@ function releaseAndTell(
   // A Dask client cancels its futures before it sends the request. Echoing those keys would cancel any
   // futures that it has since created for them, because a pure function gets the same key each time.
   const known = new Set(client === byWhom && client.acme === 0 ? asked.map(taskKey) : []);
-  const told = keys.filter((wire) => !known.has(taskKey(wire)));
-  if (told.length === 0) return;
+  const unknownKeys = keys.filter((wire) => !known.has(taskKey(wire)));
+  if (unknownKeys.length === 0) return;
   toClient(turn, client, {
     op: "cancelled-keys",
-    keys: told,
+    keys: unknownKeys,
     ...(reason === undefined ? {} : { reason }),
     ...(msg === undefined ? {} : { msg }),
   });

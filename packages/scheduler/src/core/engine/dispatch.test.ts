@@ -8,26 +8,26 @@ import { World } from "../../scenarios/world.js";
 /** One worker of 100 MB with one thread: room for 10 MB of arguments, and for templates of 5 MB twice. */
 function cluster() {
   const world = new World();
-  const say = (...lines: string[]) => {
+  const send = (...lines: string[]) => {
     for (const line of lines) perform(world, parseCommand(line));
     world.settle();
   };
-  say("worker w limit=100000000", "client c");
+  send("worker w limit=100000000", "client c");
   const worker = world.state.aliases.get("w")!;
   /** Ends all tasks. @returns how many they were, and the most that the worker had */
   const finish = () => {
     let [ended, most] = [0, 0];
     for (const { key } of worker.processing) {
       [ended, most] = [ended + 1, Math.max(most, worker.processing.size)];
-      say(`finish w ${key} took=0.0001`);
+      send(`finish w ${key} took=0.0001`);
     }
     return { ended, most };
   };
   const run = (graph: string) => {
-    say(`graph c ${graph}`);
+    send(`graph c ${graph}`);
     return finish();
   };
-  return { world, say, finish, run, templates: () => [...worker.templates.keys()] };
+  return { world, send, finish, run, templates: () => [...worker.templates.keys()] };
 }
 
 const users = Array.from({ length: 40 }, (_, i) => `use-${i}(x-${i})`).join(" ");
@@ -49,10 +49,10 @@ it("keeps a template of any size when small ones are added", () => {
 });
 
 it("keeps large templates whose tasks take turns", () => {
-  const { say, templates } = cluster();
-  say("graph c x[3] template=one:9000000");
-  say("graph c urgent template=other:9000000 priority=1");
-  say("finish w x-0 took=1");
+  const { send, templates } = cluster();
+  send("graph c x[3] template=one:9000000");
+  send("graph c urgent template=other:9000000 priority=1");
+  send("finish w x-0 took=1");
   expect(templates()).toEqual(["one", "other"]);
 });
 
@@ -70,11 +70,11 @@ it.each([
 });
 
 it("applies the same limits to tasks that waited for a worker", () => {
-  const { run, say, finish } = cluster();
+  const { run, send, finish } = cluster();
   run("x[40]");
-  say("status w paused");
+  send("status w paused");
   expect(run(`${users} item=${2 ** 22}`).ended).toBe(0);
-  say("status w running");
+  send("status w running");
   expect(finish()).toEqual({ ended: 40, most: 4 });
 });
 
@@ -82,7 +82,7 @@ it.each([
   [1_000, 2],
   [1_000_000, 0],
 ])("with arguments of %i bytes, sends %i tasks of a chain ahead", (bytes, ahead) => {
-  const { world, say } = cluster();
-  say(`graph c a b(a) c(b) item=${bytes}`);
+  const { world, send } = cluster();
+  send(`graph c a b(a) c(b) item=${bytes}`);
   expect(world.state.ahead.size).toBe(ahead);
 });

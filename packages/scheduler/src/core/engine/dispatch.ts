@@ -38,11 +38,11 @@ export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
   const isolated = alone && canIsolate(task, worker);
   if (alone && !isolated) worker.reservedFor = task;
   beginProcessing(turn, task, worker, isolated);
-  tellToCompute(turn, task, worker);
+  sendComputeTask(turn, task, worker);
 }
 
 /** Sends `compute-task`, with a new run id unless the worker is already running the task. */
-export function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void {
+export function sendComputeTask(turn: Turn, task: Task, worker: WorkerState): void {
   const { state } = turn;
   state.runs += 1;
   task.runId = adoptRun(turn, task.key, worker) ?? runId(state.settings.incarnation, state.runs);

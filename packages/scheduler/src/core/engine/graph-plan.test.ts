@@ -34,8 +34,8 @@ class World {
     const expr_ser = new Serialized({ serializer: "pickle" });
     const messages = [{ op: "update-graph" as const, keys, expr_ser }];
     this.step({ type: "client-messages", link: 1, messages });
-    const questionId = this.state.questions.next;
-    const outs = [this.step({ type: "materialized", questionId, graph })];
+    const pythonRequestId = this.state.pythonRequests.next;
+    const outs = [this.step({ type: "materialized", pythonRequestId, graph })];
     while (this.state.backlog.size > 0) outs.push(this.step());
     return outs;
   }
@@ -129,7 +129,7 @@ it("keeps existing dependencies alive until the last part is applied", () => {
   const expr_ser = new Serialized({ serializer: "pickle" });
   const update = { op: "update-graph" as const, keys: graph.keys, expr_ser };
   world.step({ type: "client-messages", link: 1, messages: [update] });
-  world.step({ type: "materialized", questionId: world.state.questions.next, graph });
+  world.step({ type: "materialized", pythonRequestId: world.state.pythonRequests.next, graph });
   expect(world.state.backlog.size).toBeGreaterThan(0);
   world.release(inputs);
   const needed = new Set(

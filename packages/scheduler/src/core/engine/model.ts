@@ -256,8 +256,8 @@ export class WorkerState {
   /** The tasks that were running at registration. Cleared once the worker accepts work. */
   broughtRuns: TaskKey[] = [];
 
-  constructor(said: WorkerFacts) {
-    Object.assign(this, said);
+  constructor(registration: WorkerRegistration) {
+    Object.assign(this, registration);
   }
 
   /** Threads that its tasks take or wait for. */
@@ -272,7 +272,7 @@ export class WorkerState {
 }
 
 /** The fields that are known when a worker registers. */
-type WorkerFacts = Pick<
+type WorkerRegistration = Pick<
   WorkerState,
   | ("address" | "host" | "link" | "name" | "serverId" | "nanny" | "lang" | "acme" | "status")
   | ("nthreads" | "memoryLimitBytes" | "resources" | "details" | "metrics" | "extra" | "versions")

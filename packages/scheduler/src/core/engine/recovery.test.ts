@@ -21,10 +21,10 @@ function after(ms: number, ...events: unknown[]) {
   const out = newOutbox();
   step(state, events as SchedulerEvent[], nowMs, out);
   validate(state);
-  const said = [...out.links].flatMap(([link, messages]) =>
+  const output = [...out.links].flatMap(([link, messages]) =>
     messages.map((message) => [link, message.op, message] as const),
   );
-  return { said, ops: said.map(([link, op]) => `${link} ${op}`), wakeAtMs: out.wakeAtMs };
+  return { said: output, ops: output.map(([link, op]) => `${link} ${op}`), wakeAtMs: out.wakeAtMs };
 }
 
 const worker = (link: number, held = {}, server_id = `server-${link}`, workers = 0) => ({
@@ -86,7 +86,7 @@ function graph(keys: string[], external: string[] = []) {
   };
 }
 
-const says = (link: number, ...messages: unknown[]) => ({
+const clientSends = (link: number, ...messages: unknown[]) => ({
   type: "client-messages",
   link,
   messages,
@@ -101,7 +101,9 @@ const update = (keys: string[], more = {}) => ({
 const stateOf = (key: string) => state.tasks.get(key as TaskKey)?.state;
 
 test("a worker's results are not recomputed, even if the client connects first", () => {
-  expect(after(0, client(1), says(1, update(["a", "b", "c"], { again: true }))).ops).toEqual([]);
+  expect(after(0, client(1), clientSends(1, update(["a", "b", "c"], { again: true }))).ops).toEqual(
+    [],
+  );
   expect(after(500, worker(2, { b: 8 })).ops).toEqual([]);
   const { said, ops } = after(coreLimits.settleMs - 500);
   expect(ops).toContain("2 compute-task");
@@ -110,7 +112,7 @@ test("a worker's results are not recomputed, even if the client connects first",
 });
 
 test("clients stop waiting once all previous workers have reconnected", () => {
-  after(0, client(1), says(1, update(["a", "b"], { again: true })));
+  after(0, client(1), clientSends(1, update(["a", "b"], { again: true })));
   expect(after(200, worker(2, {}, "server-2", 2)).ops).toEqual([]);
   const { said } = after(200, worker(3, { a: 8 }, "server-3", 2));
   const computed = said.filter(([, op]) => op === "compute-task");
@@ -119,15 +121,17 @@ test("clients stop waiting once all previous workers have reconnected", () => {
 
 test("neither a new cluster nor a reconnecting worker makes clients wait", () => {
   after(0, worker(2), client(1));
-  expect(after(0, says(1, update(["a"]))).ops).toContain("2 compute-task");
+  expect(after(0, clientSends(1, update(["a"]))).ops).toContain("2 compute-task");
   after(0, worker(3, { x: 8 }, "server-2"));
-  expect(after(0, says(1, update(["b"], { sequence: 1 }))).ops).toContain("1 graph-received");
+  expect(after(0, clientSends(1, update(["b"], { sequence: 1 }))).ops).toContain(
+    "1 graph-received",
+  );
 });
 
 test("a new graph is computed even if an old result has the same key", () => {
   after(0, worker(2, { a: 8 }), client(1));
   after(coreLimits.settleMs);
-  const { ops } = after(0, says(1, update(["a"])));
+  const { ops } = after(0, clientSends(1, update(["a"])));
   expect(ops).toEqual(expect.arrayContaining(["2 free-keys", "2 compute-task"]));
   expect(ops.indexOf("2 free-keys")).toBeLessThan(ops.indexOf("2 compute-task"));
 });
@@ -143,7 +147,7 @@ test("a running task continues, and its result is kept until it is requested", (
   const rest = { type: "int", typename: "int", stimulus_id: "x" };
   const ended = { type: "worker-messages", link: 2, messages: [{ ...finished, ...rest }] };
   expect(after(100, ended).ops).toEqual([]);
-  const { said } = after(100, client(1), says(1, update(["a"], { again: true })));
+  const { said } = after(100, client(1), clientSends(1, update(["a"], { again: true })));
   // The worker, of a release that does not say `resumes`, answers this with what it has.
   expect(said.filter(([link]) => link === 2).map(([, , message]) => message)).toMatchObject([
     { op: "task-template" },
@@ -159,14 +163,21 @@ function running(link: number, more = {}) {
   const runs = { running: new Map([["a", 7]]), resumes: true };
   return { ...event, registration: { ...registration, ...runs, ...more } };
 }
-const tells = (link: number, message: object) => ({
+const workerSends = (link: number, message: object) => ({
   type: "worker-messages",
   link,
   messages: [{ stimulus_id: "x", ...message }],
 });
 const ends = (link: number, key: string, run_id: number) =>
-  tells(link, { op: "task-finished", key, run_id, nbytes: 8, startstops: [], typename: "int" });
-const asksAgain = (keys: string[]) => [client(1), says(1, update(keys, { again: true }))];
+  workerSends(link, {
+    op: "task-finished",
+    key,
+    run_id,
+    nbytes: 8,
+    startstops: [],
+    typename: "int",
+  });
+const asksAgain = (keys: string[]) => [client(1), clientSends(1, update(keys, { again: true }))];
 const toWorker = ({ said }: ReturnType<typeof after>) =>
   said.filter(([link, op]) => link === 2 && op !== "task-template").map(([, , message]) => message);
 
@@ -182,7 +193,7 @@ test("accepts a run that ends while its reassignment is in transit", () => {
 
 test("accepts a run that ends between a registration and its reply", () => {
   after(0, running(2));
-  expect(after(0, tells(2, { op: "add-keys", keys: ["a"] })).ops).toEqual([]);
+  expect(after(0, workerSends(2, { op: "add-keys", keys: ["a"] })).ops).toEqual([]);
   const order = { op: "compute-task", key: "a", run_id: 7 };
   expect(toWorker(after(0, ...asksAgain(["a"])))).toMatchObject([order]);
 });
@@ -192,7 +203,7 @@ test("accepts a run that ends before its worker is ready for work", () => {
   after(coreLimits.settleMs);
   after(0, running(2, { status: "init" }));
   expect(after(0, ends(2, "a", 7)).ops).toEqual([]);
-  const accepts = tells(2, { op: "worker-status-change", status: "running" });
+  const accepts = workerSends(2, { op: "worker-status-change", status: "running" });
   expect(toWorker(after(0, accepts))).toMatchObject([{ op: "compute-task", run_id: 7 }]);
 });
 
@@ -206,7 +217,7 @@ test("an early result is dropped if its task is not assigned in time", () => {
 
 test("accepts a run that ends while its worker reconnects to the same scheduler", () => {
   after(0, worker(2), client(1));
-  const [order] = toWorker(after(0, says(1, update(["a"]))));
+  const [order] = toWorker(after(0, clientSends(1, update(["a"]))));
   const { run_id } = order as { run_id: number };
   after(0, { type: "worker-gone", link: 2, reason: "connection lost" });
   const back = running(2, { running: new Map([["a", run_id]]), workers: 0 });
@@ -216,7 +227,7 @@ test("accepts a run that ends while its worker reconnects to the same scheduler"
 
 test("an early result is not used for a new graph with the same key", () => {
   after(0, running(2), ends(2, "a", 7), client(1));
-  expect(toWorker(after(0, says(1, update(["a"]))))).toMatchObject([
+  expect(toWorker(after(0, clientSends(1, update(["a"]))))).toMatchObject([
     { op: "free-keys", keys: ["a"] },
     { op: "compute-task", run_id: expect.not.toBeOneOf([7]) },
   ]);
@@ -230,23 +241,23 @@ test("unclaimed runs are dropped in one message", () => {
 
 test("keeps a run's result that has become a replica of another worker's", () => {
   after(0, running(2), worker(3, { a: 8 }), ...asksAgain(["a"]));
-  after(0, tells(2, { op: "add-keys", keys: ["a"] }));
+  after(0, workerSends(2, { op: "add-keys", keys: ["a"] }));
   expect(stateOf("a")).toBe("memory");
   expect(toWorker(after(coreLimits.formerRunsMs))).toEqual([]);
 });
 
 test("a run is dropped at once if its task is under way elsewhere", () => {
-  after(0, worker(3), client(1), says(1, update(["a"])));
-  const told = toWorker(after(0, running(2, { status: "init" })));
-  expect(told).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
+  after(0, worker(3), client(1), clientSends(1, update(["a"])));
+  const reported = toWorker(after(0, running(2, { status: "init" })));
+  expect(reported).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
 });
 
 test("a run that fails before its assignment is repeated with a new run id", () => {
   after(0, running(2));
   const failure = { op: "task-erred", key: "a", run_id: 7, exception: Serialized.acme([]) };
-  expect(after(0, tells(2, failure)).ops).toEqual(["2 free-keys"]);
-  const told = toWorker(after(0, ...asksAgain(["a"])));
-  expect(told).toMatchObject([{ op: "compute-task", run_id: expect.not.toBeOneOf([7]) }]);
+  expect(after(0, workerSends(2, failure)).ops).toEqual(["2 free-keys"]);
+  const reported = toWorker(after(0, ...asksAgain(["a"])));
+  expect(reported).toMatchObject([{ op: "compute-task", run_id: expect.not.toBeOneOf([7]) }]);
 });
 
 test("a worker of an earlier release drops its run first, and gets a new run id", () => {
@@ -259,7 +270,7 @@ test("a worker of an earlier release drops its run first, and gets a new run id"
 test("recovered data without a graph is available to clients that name it", () => {
   after(0, worker(2, { data: 8, more: 8 }), client(1));
   const needs = { ...update([]), graph: graph(["a"], ["data"]) };
-  after(0, says(1, needs, { op: "client-desires-keys", keys: ["a", "more"], all: true }));
+  after(0, clientSends(1, needs, { op: "client-desires-keys", keys: ["a", "more"], all: true }));
   const { said } = after(coreLimits.settleMs);
   expect([stateOf("data"), stateOf("more"), stateOf("a")]).toEqual([
     "memory",
@@ -276,7 +287,7 @@ test("a failed task is not run again, and its dependents fail", () => {
     0,
     worker(2),
     client(1),
-    says(1, { ...graphs, graph: { ...graphs.graph, desired: "all" } }),
+    clientSends(1, { ...graphs, graph: { ...graphs.graph, desired: "all" } }),
   );
   const { ops, said } = after(coreLimits.settleMs);
   const erred = said
@@ -290,7 +301,12 @@ test("a failure in a graph that is applied in parts fails the tasks of later par
   state = newState({ id: "Scheduler-2", startedMs, validate: true, keysPerStep: 2 });
   const failed = new Map([[1, { exception: Serialized.acme([]), traceback: null }]]);
   const keys = ["a", "b", "c", "d", "e"];
-  const { ops } = after(0, worker(2), client(1), says(1, update(keys, { again: true, failed })));
+  const { ops } = after(
+    0,
+    worker(2),
+    client(1),
+    clientSends(1, update(keys, { again: true, failed })),
+  );
   for (const _ of keys) ops.push(...after(coreLimits.settleMs).ops);
   expect(stateOf("e")).toBe("erred");
   expect(ops).not.toContain("2 compute-task");
@@ -298,7 +314,7 @@ test("a failure in a graph that is applied in parts fails the tasks of later par
 
 test("a new graph cannot have failed yet: its tasks run", () => {
   const failed = new Map([[0, { exception: Serialized.acme([]), traceback: null }]]);
-  after(0, worker(2), client(1), says(1, update(["a"], { failed })));
+  after(0, worker(2), client(1), clientSends(1, update(["a"], { failed })));
   expect(stateOf("a")).toBe("processing");
   expect(state.tasks.get("a" as TaskKey)?.rare?.exception ?? null).toBeNull();
 });
@@ -310,12 +326,12 @@ test("a failure that a client hands back keeps its message, for Python clients t
     0,
     worker(2),
     client(1),
-    says(1, update(["a"], { again: true, failed: new Map([[0, failure]]) })),
+    clientSends(1, update(["a"], { again: true, failed: new Map([[0, failure]]) })),
   );
   after(coreLimits.settleMs);
   const desire = { op: "client-desires-keys", keys: ["a"] };
   const python = { ...client(4), acme: 0 };
-  const { said } = after(0, client(3), python, says(3, desire), says(4, desire));
+  const { said } = after(0, client(3), python, clientSends(3, desire), clientSends(4, desire));
   const reportTo = (to: number) => said.find(([link, op]) => link === to && op === "task-erred");
   expect(reportTo(3)?.[2]).toMatchObject(texts);
   const error = { code: "JS_ERROR", message: "RangeError: too far", stack: "at walk" };

@@ -64,7 +64,7 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
  * Warns each client once if its tasks need a language that no connected worker runs. The tasks do not fail,
  * because a suitable worker may still join.
  */
-export function tellUnserved(turn: Turn): void {
+export function warnOfMissingLanguages(turn: Turn): void {
   const { state, nowMs } = turn;
   for (const constraint of state.queued) watchUnserved(turn, constraint);
   if (state.unserved.size === 0) return;
@@ -77,12 +77,12 @@ export function tellUnserved(turn: Turn): void {
     }
     // With no workers at all, skip the warning: they are still starting, or the problem is obvious.
     const mayCome = state.workers.size === 0 && why === null;
-    if (mayCome) wait.lookMs = nowMs + coreLimits.unservedMs;
-    else if (nowMs >= wait.lookMs) {
-      wait.lookMs = nowMs + coreLimits.unservedMs;
-      tellOf(turn, constraint, wait.informed, why);
+    if (mayCome) wait.checkMs = nowMs + coreLimits.unservedMs;
+    else if (nowMs >= wait.checkMs) {
+      wait.checkMs = nowMs + coreLimits.unservedMs;
+      warnClients(turn, constraint, wait.informed, why);
     }
-    if (!mayCome) wakeBy(turn, wait.lookMs);
+    if (!mayCome) wakeBy(turn, wait.checkMs);
   }
 }
 
@@ -90,11 +90,11 @@ export function tellUnserved(turn: Turn): void {
 export function watchUnserved({ state, nowMs }: Turn, constraint: Constraint): void {
   if (constraint.spec.lang === undefined || state.unserved.has(constraint)) return;
   if (validWorkers(state, constraint).size > 0) return;
-  state.unserved.set(constraint, { lookMs: nowMs + coreLimits.unservedMs, informed: new Set() });
+  state.unserved.set(constraint, { checkMs: nowMs + coreLimits.unservedMs, informed: new Set() });
 }
 
 /** @param why - the reason why no worker will ever start, or null if some exist or may start */
-function tellOf(
+function warnClients(
   turn: Turn,
   constraint: Constraint,
   informed: Set<ClientState>,
@@ -104,11 +104,11 @@ function tellOf(
   const { lang } = constraint.spec;
   for (const worker of workers.values()) if (worker.lang === lang) return;
   const [name, how] = ways[lang ?? ""] ?? [String(lang), "start one"];
-  let looked = 0;
+  let examined = 0;
   for (const tasks of [constraint.unrunnable.keys(), queuedTasks(constraint.queue)]) {
     for (const task of tasks) {
-      looked += 1;
-      if (looked > coreLimits.unservedTasks) return;
+      examined += 1;
+      if (examined > coreLimits.unservedTasks) return;
       for (const client of clientsOf(task)) {
         if (informed.has(client)) continue;
         informed.add(client);
@@ -213,7 +213,7 @@ export function expectWorkers(state: EngineState, request: Expect): void {
   const [oldest] = state.expected.keys();
   if (state.expected.size > coreLimits.expectingClusters) state.expected.delete(oldest as string);
   // Warn clients that are waiting for the first worker immediately.
-  if (never) for (const wait of state.unserved.values()) wait.lookMs = state.nowMs;
+  if (never) for (const wait of state.unserved.values()) wait.checkMs = state.nowMs;
 }
 
 /** Combines the reports of all cluster managers. Returns null if there are none. */

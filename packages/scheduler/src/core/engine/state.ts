@@ -51,7 +51,7 @@ export class EngineState {
   /** The constraints (sets of task restrictions) whose queues hold tasks. */
   queued: Set<Constraint> = new Set();
   /** Constraints without an eligible worker, with the next check time and the clients already warned. */
-  unserved: Map<Constraint, { lookMs: number; informed: Set<ClientState> }> = new Map();
+  unserved: Map<Constraint, { checkMs: number; informed: Set<ClientState> }> = new Map();
   /** The queues of tasks that wait in the scheduler for one particular worker. */
   localQueues: Set<ReadyQueue> = new Set();
   /** Workers that have been sent more tasks than they can run at once. */
@@ -93,7 +93,7 @@ export class EngineState {
   /** Pickled plugins by name, sent to each Python worker when it registers. */
   workerPlugins: Map<string, Uint8Array>;
   /** Version mismatches that have already been logged. */
-  toldVersions: Set<string> = new Set();
+  loggedVersions: Set<string> = new Set();
   /** When the next disconnected client expires, or Infinity if there is none. */
   nextLingerMs = Number.POSITIVE_INFINITY;
   /** When to next check for workers that have exceeded their TTL. */

@@ -22,7 +22,7 @@ import { dropFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
 import { dropHeld } from "./recovery.js";
 import { releaseReserved } from "./reserved-tasks.js";
-import { failUnrunnable, tellUnserved } from "./restrictions.js";
+import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
 import { type FullState, flushFreed, stimulate, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
 import {
@@ -57,7 +57,7 @@ export function step(
   flushFreed(turn);
   stimulate(turn, "place");
   place(turn);
-  tellUnserved(turn);
+  warnOfMissingLanguages(turn);
   flushFreed(turn);
   steal(turn);
   sendAhead(turn);

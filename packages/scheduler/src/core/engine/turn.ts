@@ -20,7 +20,7 @@ import type { ClientState, Task, TaskStateName, WorkerState } from "./model.js";
 import { type EngineState, keepNotice } from "./state.js";
 
 /** The handlers of one hook, in call order. Each may require a state type with its feature's fields. */
-type Hearers<Told extends unknown[]> = readonly { hear(turn: Turn, ...told: Told): void }["hear"][];
+type Hearers<Told extends unknown[]> = readonly { hear(turn: Turn, ...args: Told): void }["hear"][];
 
 /** The hooks through which the engine calls the features. features/table.ts supplies the handlers. */
 export interface Features {

@@ -59,7 +59,7 @@ function client(peer: Peer = {}): SchedulerEvent {
   return { type: "client-registered", ...who };
 }
 
-function told(state: SchedulerState, ...events: SchedulerEvent[]): Outbox {
+function outboxAfter(state: SchedulerState, ...events: SchedulerEvent[]): Outbox {
   const out = newOutbox();
   step(state, events, 1_000, out);
   return out;
@@ -75,7 +75,7 @@ const warnings = (out: Outbox) =>
 
 it("does not warn about equal versions, or another Node patch release", () => {
   const state = fresh();
-  const out = told(state, worker("a"), worker("b", { node: "20.20.0" }), client());
+  const out = outboxAfter(state, worker("a"), worker("b", { node: "20.20.0" }), client());
   expect(out.replies.map((_, i) => replyOf(out, i).warning)).toEqual([
     undefined,
     undefined,
@@ -87,7 +87,7 @@ it("does not warn about equal versions, or another Node patch release", () => {
 it("refuses another protocol, naming both releases, and closes the connection", () => {
   const state = fresh();
   const other = { protocol: acmeProtocol + 1, acme: "9.0.0" };
-  const out = told(state, worker("a", other), client(other));
+  const out = outboxAfter(state, worker("a", other), client(other));
   const text = /\(acme 9\.0\.0\) speaks version \d+ .* scheduler \(acme 0\.1\.0\) version \d+/;
   expect(replyOf(out, 0)).toMatchObject({ status: "error", message: expect.stringMatching(text) });
   expect(replyOf(out, 1)).toMatchObject({ error: expect.stringMatching(text) });
@@ -97,7 +97,7 @@ it("refuses another protocol, naming both releases, and closes the connection", 
 
 it("accepts Dask peers regardless of their versions", () => {
   const state = fresh();
-  const out = told(state, worker("py", { protocol: 0, node: "1" }), client({ protocol: 0 }));
+  const out = outboxAfter(state, worker("py", { protocol: 0, node: "1" }), client({ protocol: 0 }));
   expect([state.workers.size, state.clients.size]).toEqual([1, 1]);
   expect(replyOf(out, 0).warning).toBeUndefined();
 });
@@ -105,7 +105,12 @@ it("accepts Dask peers regardless of their versions", () => {
 it("warns every mismatched worker, but logs each mismatch once", () => {
   const state = fresh();
   const node = { node: "22.1.0" };
-  const out = told(state, worker("a", node), worker("b", node), worker("c", { acme: "0.2.0" }));
+  const out = outboxAfter(
+    state,
+    worker("a", node),
+    worker("b", node),
+    worker("c", { acme: "0.2.0" }),
+  );
   for (const i of [0, 1]) {
     expect(replyOf(out, i).warning).toMatch(/runs Node 22\.1\.0, the scheduler 20\.19\.2/);
   }
@@ -117,8 +122,8 @@ it("warns every mismatched worker, but logs each mismatch once", () => {
 
 it("warns a client of workers that will run its functions, in one sentence", () => {
   const state = fresh();
-  told(state, worker("a", { node: "22.1.0" }), worker("b", { node: "22.1.0" }), worker("c"));
-  const { warning } = replyOf(told(state, client()));
+  outboxAfter(state, worker("a", { node: "22.1.0" }), worker("b", { node: "22.1.0" }), worker("c"));
+  const { warning } = replyOf(outboxAfter(state, client()));
   expect(warning).toBe(
     "this client runs Node 20.19.2, 2 workers 22.1.0 (features of the newer version fail on the older one)",
   );

@@ -54,7 +54,7 @@ export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState)
   if (own === null) return null;
   const difference = differenceOf(versions, own, "the scheduler");
   if (difference === null) return null;
-  const seen = turn.state.toldVersions;
+  const seen = turn.state.loggedVersions;
   if (!seen.has(difference)) {
     seen.add(difference);
     const text = `worker ${name}, and maybe others, ${difference}`;

@@ -36,7 +36,7 @@ import { expectLeave, heartbeatIntervalS, removeWorker, statusChanged } from "./
 type Message<Op extends WorkerToScheduler["op"]> = Extract<WorkerToScheduler, { op: Op }>;
 
 type Handlers = {
-  [Op in WorkerToScheduler["op"]]: (turn: Turn, worker: WorkerState, said: Message<Op>) => void;
+  [Op in WorkerToScheduler["op"]]: (turn: Turn, worker: WorkerState, received: Message<Op>) => void;
 };
 
 const handlers: Handlers = {

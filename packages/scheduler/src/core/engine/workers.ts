@@ -98,8 +98,8 @@ function supersede(turn: Turn, registration: WorkerRegistration): string | null 
 
 function makeWorker(turn: Turn, { registration, link }: Registered): WorkerState {
   const { extra } = registration;
-  const said = extra.get("lang");
-  const lang = typeof said === "string" ? said : "py";
+  const declared = extra.get("lang");
+  const lang = typeof declared === "string" ? declared : "py";
   return new WorkerState({
     address: registration.address as WorkerAddress,
     host: hostOf(registration.address),
@@ -163,8 +163,8 @@ export function expectLeave(turn: Turn, worker: WorkerState): void {
 type StatusChange = Extract<WorkerToScheduler, { op: "worker-status-change" }>;
 
 /** Handles a worker's status change. */
-export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChange): void {
-  const { status, reason, drain = false } = said;
+export function statusChanged(turn: Turn, worker: WorkerState, change: StatusChange): void {
+  const { status, reason, drain = false } = change;
   worker.pauseReason = status === "paused" ? (reason ?? null) : null;
   if (worker.status === status) return;
   worker.status = status;
@@ -229,7 +229,7 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
   abandonRetirement(turn, worker);
   runTransitions(turn);
   forget(turn, worker);
-  tellOthers(turn, worker);
+  notifyOtherWorkers(turn, worker);
 }
 
 function forget(turn: Turn, worker: WorkerState): void {
@@ -238,7 +238,7 @@ function forget(turn: Turn, worker: WorkerState): void {
   worker.reservedFor = null;
 }
 
-function tellOthers(turn: Turn, worker: WorkerState): void {
+function notifyOtherWorkers(turn: Turn, worker: WorkerState): void {
   const message = {
     op: "remove-worker" as const,
     worker: worker.address,
@@ -286,7 +286,7 @@ function isUnique(turn: Turn, task: Task): boolean {
 /** Cancels a retirement because the worker was lost, resumed work, or cannot hand over its results. */
 function abandonRetirement(turn: Turn, worker: WorkerState): void {
   turn.state.retiring.delete(worker);
-  tellRetired(turn, worker, false);
+  reportRetired(turn, worker, false);
 }
 
 /** Requests copies of unique results, and completes the retirements that are safe. Runs once per step. */
@@ -365,11 +365,11 @@ function leave(turn: Turn, { worker, close, remove, own }: Retirement): void {
   turn.state.retiring.delete(worker);
   expectLeave(turn, worker);
   if (close) toWorker(turn, worker, { op: "close", reason: own ? "left" : "retired" });
-  tellRetired(turn, worker, true);
+  reportRetired(turn, worker, true);
   if (remove) removeWorker(turn, worker, { expected: true, reason: "retired" });
 }
 
-function tellRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
+function reportRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
   for (const hear of turn.state.features.workerRetired) hear(turn, worker, inGoodOrder);
 }
 

@@ -82,7 +82,7 @@ import {
   noteMemory,
   Samplings,
   sampleMemory,
-  tendReplicas,
+  updateReplicas,
 } from "./data/memory.js";
 import {
   announceData,
@@ -96,9 +96,9 @@ import {
 import { Activities, noteActivity } from "./observe/activities.js";
 import { FailureRecord, recordFailure } from "./observe/failures.js";
 import { endHistory, Histories, sample } from "./observe/history.js";
-import { noteCutShort, tellDeath } from "./observe/interruptions.js";
+import { recordInterrupted, reportWorkerDeath } from "./observe/interruptions.js";
 import { countTask, Outcomes } from "./observe/outcomes.js";
-import { tellWatchers, unwatch, Watches, watch } from "./observe/progress.js";
+import { reportProgress, unwatch, Watches, watch } from "./observe/progress.js";
 import {
   Collected,
   collect,
@@ -122,21 +122,21 @@ import {
   type Overtaking,
   renew,
   retry,
-  tendOvertaking,
+  updateOvertaking,
 } from "./python/overtaking.js";
 import { registerPlugin, unregisterPlugin } from "./python/plugins.js";
 import { abandonUnfolding, materialized, receivePythonGraph } from "./python/python-graphs.js";
 import {
-  endQuestion,
+  addPythonCandidate,
+  endPythonRequest,
   helperAnswered,
-  joinQuestions,
-  leaveQuestions,
-  Questions,
-  questionFailed,
-  questionLacks,
+  PythonRequests,
+  pythonRequestFailed,
+  removePythonCandidate,
   retryOnWorker,
-  tendQuestions,
-  validateQuestions,
+  retryWithBuffers,
+  updatePythonRequests,
+  validatePythonRequests,
 } from "./python/python-work.js";
 import {
   getOrCreateShuffle,
@@ -151,7 +151,7 @@ import {
   noteProgress,
   reachBarrier,
   restrictTask,
-  tendBarrier,
+  updateBarrier,
 } from "./python/shuffle-runs.js";
 import {
   type Asked,
@@ -174,7 +174,7 @@ export class SchedulerState extends EngineState {
   nextTransfer = 0;
   scatterNext = 0;
   /** Work that is delegated to Python. */
-  questions = new Questions(this.settings.python);
+  pythonRequests = new PythonRequests(this.settings.python);
   shuffles = new Shuffles();
   extensions = new Extensions();
   metadata: MetadataLevel = new Map();
@@ -234,28 +234,28 @@ const features: Features = {
   taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure, countTask],
   runEnded: [
     recordBars,
-    tellDeath,
+    reportWorkerDeath,
     ({ state }: Turn, { key }, { address }, message, isLast) => {
       if (isLast) recordRun(state.taskStream, key, address, message);
     },
   ],
-  workerCame: [joinQuestions],
+  workerCame: [addPythonCandidate],
   workerBeat: [noteProgress, noteMemory, noteRunning, sample],
-  workerGone: [leaveQuestions, endShufflesOf, noteCutShort, endLanes, endHistory],
+  workerGone: [removePythonCandidate, endShufflesOf, recordInterrupted, endLanes, endHistory],
   workerRetired: [workerRetired],
   clientGone: [abandonUnfolding, forgetTaker, forgetMarks, forgetTaken, unsubscribeAll],
-  timePassed: [giveUpQuestions],
+  timePassed: [assignPythonRequests],
   beforePlacing: [
-    tendParked,
-    tendOvertaking,
-    tendExtensions,
-    tendReplicas,
+    updateParked,
+    updateOvertaking,
+    updateExtensions,
+    updateReplicas,
     expireRemaining,
     sampleMemory,
     finishShuffles,
   ],
-  stepEnded: [finishRestarts, finishShuffles, tellWatchers, makeRoom],
-  validate: [validateExtensions, validateQuestions],
+  stepEnded: [finishRestarts, finishShuffles, reportProgress, makeRoom],
+  validate: [validateExtensions, validatePythonRequests],
 };
 
 type Events = {
@@ -272,17 +272,17 @@ const events: Events = {
     callAnswered(turn, callId, { failure: message, answered }),
   watched: watch,
   unwatched: unwatch,
-  materialized(turn, { questionId, graph, behind = [] }) {
-    if (retryOnWorker(turn, questionId, graph)) return;
-    const task = endQuestion(turn, questionId);
-    if (task?.type === "unfold") materialized(turn, questionId, task, [graph, ...behind]);
+  materialized(turn, { pythonRequestId, graph, behind = [] }) {
+    if (retryOnWorker(turn, pythonRequestId, graph)) return;
+    const task = endPythonRequest(turn, pythonRequestId);
+    if (task?.type === "unfold") materialized(turn, pythonRequestId, task, [graph, ...behind]);
   },
-  "shuffle-planned"(turn, { questionId, layout }) {
-    const task = endQuestion(turn, questionId);
+  "shuffle-planned"(turn, { pythonRequestId, layout }) {
+    const task = endPythonRequest(turn, pythonRequestId);
     if (task?.type === "lay-out") shufflePlanned(turn, task.plan.planId, layout);
   },
-  "question-failed": questionFailed,
-  "question-lacks": questionLacks,
+  "question-failed": pythonRequestFailed,
+  "question-lacks": retryWithBuffers,
   "helper-answered": helperAnswered,
   measured({ state }, { busyMs }) {
     state.histories.measuredBusyMs = busyMs;
@@ -290,8 +290,8 @@ const events: Events = {
 };
 
 /** Assigns waiting work to Python, and fails the work that no process can take. */
-function giveUpQuestions(turn: Turn): void {
-  for (const { id, task, error } of tendQuestions(turn)) {
+function assignPythonRequests(turn: Turn): void {
+  for (const { id, task, error } of updatePythonRequests(turn)) {
     if (task.type === "unfold") materialized(turn, id, task, [{ error }]);
     else shufflePlanned(turn, task.plan.planId, { error });
   }
@@ -436,7 +436,7 @@ function endWaiting(turn: Turn, asked: Waiting, isLate: boolean): void {
 }
 
 /** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
-function tendExtensions(turn: Turn): void {
+function updateExtensions(turn: Turn): void {
   giveAwaited(turn);
   expireLeases(turn);
   for (let asked = nextOverdue(turn); asked !== undefined; asked = nextOverdue(turn)) {
@@ -462,7 +462,7 @@ function abandonRequest(turn: Turn, { requestId }: { requestId: RequestId }): vo
 }
 
 /** Expires overdue parked requests, and retries scatters that were waiting for a worker. */
-function tendParked(turn: Turn): void {
+function updateParked(turn: Turn): void {
   for (const parked of [...turn.state.parked.values()]) {
     if (parked.kind === "scatter" && (turn.workersChanged || parked.beginsMs > 0)) {
       beginScatter(turn, parked);
@@ -470,7 +470,7 @@ function tendParked(turn: Turn): void {
     // As in Dask, a scatter's timeout only covers the wait for a worker.
     if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.beginsMs > 0)) continue;
     if (parked.kind === "shuffle-barrier") {
-      tendBarrier(turn, parked);
+      updateBarrier(turn, parked);
       continue;
     }
     if (parked.deadlineMs > turn.nowMs) {

@@ -2,7 +2,7 @@
 // all its inputs will be there, so that the worker can continue without a round trip. On the scheduler it
 // stays `waiting` until its inputs exist, and is recalled if its predecessor leaves that worker unfinished.
 import { each, firstOf, has, sizeOf } from "../engine/collections.js";
-import { tellToCompute } from "../engine/dispatch.js";
+import { sendComputeTask } from "../engine/dispatch.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "../engine/model.js";
 import { beginProcessing, noteLeader } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
@@ -47,7 +47,7 @@ function follow(turn: Turn, leader: Task, worker: WorkerState): void {
   for (; task !== null && sent < policyLimits.chainTasks; sent++) {
     if (!canGoAhead(turn.state, task, worker)) return;
     ahead.set(task, worker);
-    tellToCompute(turn, task, worker);
+    sendComputeTask(turn, task, worker);
     task = nextOf(task);
   }
 }

@@ -7,15 +7,15 @@ import { World } from "../../scenarios/world.js";
 /** How many tasks a worker has at first, and after each one that finishes. */
 function windowSizes(language: string, seconds: number, finished: number): number[] {
   const world = new World();
-  const say = (line: string) => {
+  const send = (line: string) => {
     perform(world, parseCommand(line));
     world.settle();
   };
-  for (const line of [`worker w ${language}`, `client c ${language}`]) say(line);
-  say(`graph c x[100] ${language}`);
+  for (const line of [`worker w ${language}`, `client c ${language}`]) send(line);
+  send(`graph c x[100] ${language}`);
   const { processing } = world.state.aliases.get("w")!;
   return Array.from({ length: finished }, () => {
-    say(`finish w ${[...processing][0]!.key} took=${seconds}`);
+    send(`finish w ${[...processing][0]!.key} took=${seconds}`);
     return processing.size;
   });
 }

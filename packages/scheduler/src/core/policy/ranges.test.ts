@@ -19,7 +19,7 @@ const sums = (count: number, size: number, input = "load") =>
 /** Workers of one thread, and a scheduler that has seen one `load` end like all tasks will. */
 function cluster(workers: number, ending = "took=0.2 nbytes=50000000") {
   const world = new World();
-  const say = (...lines: string[]) => {
+  const send = (...lines: string[]) => {
     for (const line of lines) perform(world, parseCommand(line));
     world.settle();
   };
@@ -31,7 +31,7 @@ function cluster(workers: number, ending = "took=0.2 nbytes=50000000") {
   const round = (some = names) => {
     const busy = some.filter((name) => at(name).length > 0);
     for (const name of busy) ranOn.set(at(name)[0]!, name);
-    say(...busy.map((name) => `finish ${name} ${at(name)[0]} ${ending}`));
+    send(...busy.map((name) => `finish ${name} ${at(name)[0]} ${ending}`));
     return busy.length > 0;
   };
   const finish = () => {
@@ -42,10 +42,10 @@ function cluster(workers: number, ending = "took=0.2 nbytes=50000000") {
     range(count).filter(
       (i) => new Set(named("load", size, i * size).map((key) => ranOn.get(key))).size > 1,
     ).length;
-  say(...names.map((name) => `worker ${name}`), "client c", "graph c load-99999");
+  send(...names.map((name) => `worker ${name}`), "client c", "graph c load-99999");
   finish();
   ranOn.clear();
-  return { world, say, names, at, ranOn, round, finish, split };
+  return { world, send, names, at, ranOn, round, finish, split };
 }
 
 it.each([
@@ -53,26 +53,26 @@ it.each([
   [4, 8],
   [50, 4],
 ])("computes all inputs of a sum on one of %i workers, %i at a time", (workers, size) => {
-  const { say, finish, split, ranOn } = cluster(workers);
+  const { send, finish, split, ranOn } = cluster(workers);
   const count = 3 * workers;
-  say(`graph c load[${count * size}] ${sums(count, size)}`);
+  send(`graph c load[${count * size}] ${sums(count, size)}`);
   finish();
   expect([ranOn.size, split(count, size)]).toEqual([count * (size + 1), 0]);
 });
 
 it("finds siblings through the steps between them and their join", () => {
-  const { say, finish, split, ranOn } = cluster(2);
+  const { send, finish, split, ranOn } = cluster(2);
   const steps = range(16).map((i) => `clean-${i}(load-${i}) count-${i}(clean-${i})`);
-  say(`graph c load[16] ${steps.join(" ")} ${sums(4, 4, "count")}`);
+  send(`graph c load[16] ${steps.join(" ")} ${sums(4, 4, "count")}`);
   finish();
   expect([ranOn.size, split(4, 4)]).toEqual([52, 0]);
 });
 
 it("pairs the calls of two maps that a third one joins", () => {
-  const { say, finish, ranOn } = cluster(3);
+  const { send, finish, ranOn } = cluster(3);
   const products = range(20).map((i) => `dot-${i}(load-${i},load-${i + 20})`);
-  say("graph c load[40]");
-  say(`graph c ${products.join(" ")}`);
+  send("graph c load[40]");
+  send(`graph c ${products.join(" ")}`);
   finish();
   // Three had begun before anybody knew, and the last ones are shared out.
   const apart = range(12, 3).filter((i) => ranOn.get(`load-${i}`) !== ranOn.get(`load-${i + 20}`));
@@ -80,14 +80,14 @@ it("pairs the calls of two maps that a third one joins", () => {
 });
 
 it("leaves no worker idle for the sake of siblings", () => {
-  const { say, names, at } = cluster(8);
-  say(`graph c load[8] ${sums(1, 8)}`);
+  const { send, names, at } = cluster(8);
+  send(`graph c load[8] ${sums(1, 8)}`);
   expect(names.flatMap(at).sort()).toEqual(named("load", 8));
 });
 
 it("runs long tasks with small results in their order", () => {
-  const { say, names, at } = cluster(4, "took=60 nbytes=1000");
-  say(`graph c load[16] ${sums(4, 4)}`);
+  const { send, names, at } = cluster(4, "took=60 nbytes=1000");
+  send(`graph c load[16] ${sums(4, 4)}`);
   expect(names.flatMap(at).sort()).toEqual(named("load", 4));
 });
 
@@ -95,24 +95,24 @@ it.each([
   ["of unknown length", "other[2] both(other-0,other-1)"],
   ["of lower priority", "load-8 load-9 both(load-8,load-9) priority=-1"],
 ])("lets no later tasks %s pass", (_, later) => {
-  const { say, round, ranOn } = cluster(2);
-  say(`graph c load[4] ${sums(1, 4)}`, `graph c ${later}`);
+  const { send, round, ranOn } = cluster(2);
+  send(`graph c load[4] ${sums(1, 4)}`, `graph c ${later}`);
   round();
   round();
   expect([...ranOn.keys()].sort()).toEqual(named("load", 4));
 });
 
 it("gives a worker an urgent task before its siblings", () => {
-  const { say, at, round } = cluster(1);
-  say(`graph c load[4] ${sums(1, 4)}`);
-  say("graph c urgent priority=1");
+  const { send, at, round } = cluster(1);
+  send(`graph c load[4] ${sums(1, 4)}`);
+  send("graph c urgent priority=1");
   round();
   expect(at("w0")).toEqual(["urgent"]);
 });
 
 it("reassigns the tasks queued for a stuck worker", () => {
-  const { say, at, round, names, ranOn } = cluster(2);
-  say(`graph c load[640] ${sums(20, 32)}`);
+  const { send, at, round, names, ranOn } = cluster(2);
+  send(`graph c load[640] ${sums(20, 32)}`);
   const others = names.filter((name) => !at(name).includes("load-0"));
   while (round(others));
   expect(named("load", 640).filter((key) => !ranOn.has(key))).toEqual(["load-0"]);
@@ -125,17 +125,18 @@ it("completes while workers leave and sums are released or postponed", () => {
   );
   fc.assert(
     fc.property(fc.array(mishap, { minLength: 10, maxLength: 40 }), (mishaps) => {
-      const { world, say, round, finish } = cluster(3);
+      const { world, send, round, finish } = cluster(3);
       const wanted = new Set(named("sum", 12));
-      say(`graph c load[48] ${sums(12, 4)} want=${[...wanted]}`);
+      send(`graph c load[48] ${sums(12, 4)} want=${[...wanted]}`);
       // More losses would convict a task.
       let losses = 2;
       for (const [kind, i] of mishaps) {
         const name = `w${i % 3}`;
-        if (kind === "lose" && losses-- > 0) say(`lose ${name}`, `worker ${name} server=${losses}`);
-        else if (kind === "release" && wanted.delete(`sum-${i}`)) say(`release c sum-${i}`);
+        if (kind === "lose" && losses-- > 0)
+          send(`lose ${name}`, `worker ${name} server=${losses}`);
+        else if (kind === "release" && wanted.delete(`sum-${i}`)) send(`release c sum-${i}`);
         else if (kind === "postpone")
-          say(`graph c load-${4 * i + 3}`, `postpone c load-${4 * i + 3}`);
+          send(`graph c load-${4 * i + 3}`, `postpone c load-${4 * i + 3}`);
         else round([name]);
       }
       finish();

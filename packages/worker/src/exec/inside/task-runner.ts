@@ -50,9 +50,9 @@ export interface RunnerPort {
   /** Notifies the control thread of finished executions. */
   ring(): void;
   /** Sends reports immediately, in one message. */
-  tell(...reports: Report[]): void;
+  sendReports(...reports: Report[]): void;
   /** Like `tell`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
-  tellEnd(cell: number, ...reports: Report[]): void;
+  sendEnd(cell: number, ...reports: Report[]): void;
 }
 
 /** A serialized function and the duration of its last call. */
@@ -83,7 +83,7 @@ type Call = () => unknown;
 
 /** One executor's queue and the task it runs. */
 export class TaskRunner {
-  readonly signals = new JobSignals(() => this.#port.tell({ type: "asks-signal" }));
+  readonly signals = new JobSignals(() => this.#port.sendReports({ type: "asks-signal" }));
   readonly #port: RunnerPort;
   readonly #templates = new Map<number, Template>();
   readonly #queue: Execution[] = [];
@@ -224,7 +224,7 @@ export class TaskRunner {
     if (!this.#isAway) this.#port.ended(report, cell);
     else if (this.#held > 0) this.#spoil(report, cell);
     // Send a message, because a result in the cell could be seen before the `seceded` report.
-    else this.#port.tellEnd(cell, report);
+    else this.#port.sendEnd(cell, report);
   }
 
   // Notifies the control thread of results before starting a task, unless the task should be quick. Each
@@ -361,21 +361,21 @@ export class TaskRunner {
         return isCancelled();
       },
       interruption: () => this.#interruption(execution),
-      cleansUp: (ms) => this.#port.tell({ type: "cleans-up", executionId, ms }),
+      cleansUp: (ms) => this.#port.sendReports({ type: "cleans-up", executionId, ms }),
       beforeExecutorEnds: (end, ms) => this.#keep({ end, ms }),
       endKeptProcesses: () =>
         new Promise((resolve) => {
           this.#awaitingProcesses.push(resolve);
-          this.#port.tell({ type: "asks-end-processes" });
+          this.#port.sendReports({ type: "asks-end-processes" });
         }),
-      retireWorker: () => this.#port.tell({ type: "asks-retire" }),
+      retireWorker: () => this.#port.sendReports({ type: "asks-retire" }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {
         if (execution.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
         this.#queue.length = 0;
-        this.#port.tell({ type: "seceded", executionId });
+        this.#port.sendReports({ type: "seceded", executionId });
       },
       hold: () => {
         this.#held += 1;
@@ -385,7 +385,7 @@ export class TaskRunner {
       },
       cluster: () =>
         new Promise((resolve) => {
-          if (this.#askers.push(resolve) === 1) this.#port.tell({ type: "asks-cluster" });
+          if (this.#askers.push(resolve) === 1) this.#port.sendReports({ type: "asks-cluster" });
         }),
       reschedule() {
         throw new RescheduleError(
@@ -396,14 +396,17 @@ export class TaskRunner {
   }
 
   #keep(process: { readonly end: () => unknown; readonly ms: number }): () => void {
-    const tell = () => {
+    const reportTimes = () => {
       const times = [...this.#kept].map(({ ms }) => ms);
-      this.#port.tell({ type: "keeps-processes", ms: times.length ? Math.max(...times) : null });
+      this.#port.sendReports({
+        type: "keeps-processes",
+        ms: times.length ? Math.max(...times) : null,
+      });
     };
     this.#kept.add(process);
-    tell();
+    reportTimes();
     return () => {
-      if (this.#kept.delete(process)) tell();
+      if (this.#kept.delete(process)) reportTimes();
     };
   }
 
@@ -411,7 +414,7 @@ export class TaskRunner {
   #spoil(report: Report, cell: number): void {
     this.#isSpoilt = true;
     this.#queue.length = 0;
-    this.#port.tellEnd(cell, report, { type: "spoilt" });
+    this.#port.sendEnd(cell, report, { type: "spoilt" });
   }
 
   #nowMs(): number {

@@ -132,10 +132,10 @@ export function textOfArguments(
   args: readonly unknown[],
   from: readonly { readonly frames: readonly Uint8Array[] }[],
 ): string {
-  const { depth, items, stringLength, textLength, lookedBytes } = argumentLimits;
+  const { depth, items, stringLength, textLength, inspectedBytesMax } = argumentLimits;
   const bytes = from.reduce((sum, { frames }) => sum + (frames[0]?.byteLength ?? 0), 0);
   const options: InspectOptions = {
-    depth: bytes > lookedBytes ? -1 : depth,
+    depth: bytes > inspectedBytesMax ? -1 : depth,
     maxArrayLength: items,
     maxStringLength: stringLength,
     // Keep the output on one line.

@@ -142,7 +142,7 @@ function samplingThreads(): number {
 it("starts on request, finds new threads, and stops by itself", async () => {
   // Only Linux lists the threads of a process.
   if (process.platform !== "linux") return;
-  const limits = { samplingMs: 2_000, lookForThreadsMs: 50 };
+  const limits = { samplingMs: 2_000, syncExecutorsMs: 50 };
   room = await Room.open({ nthreads: 2, limits });
   const [before, forEverId] = [samplingThreads(), await room.teach(forEver)];
   const instruction = await room.run(forEverId);

@@ -17,7 +17,7 @@ import {
 interface Sampled {
   readonly inspected: Inspected;
   /** Whether a request is pending. This can last long, because native code cannot be interrupted. */
-  isAsked: boolean;
+  hasPendingRequest: boolean;
   /** When its samples were fetched last, and how long that took. */
   fetchedMs: number;
   tookMs: number;
@@ -34,7 +34,7 @@ export class Sampler {
   readonly #sampled = new Map<Executor, Sampled>();
   /** Defined while sampling is on. */
   #threads: Promise<ThreadInspector | null> | undefined;
-  #lookTimer: NodeJS.Timeout | undefined;
+  #syncTimer: NodeJS.Timeout | undefined;
   #endTimer: NodeJS.Timeout | undefined;
 
   /** @param executors - returns the current executors */
@@ -57,7 +57,7 @@ export class Sampler {
     this.#threads ??= this.#open();
     this.#endTimer?.refresh();
     this.#endTimer ??= setTimeout(() => this.end(), samplingMs).unref();
-    await this.#look();
+    await this.#syncExecutors();
     const wantsNow = query.startMs < nowMs && query.stopMs > nowMs;
     const isBusy = this.#executors().some(({ executions }) => executions.size > 0);
     if (begins && wantsNow && isBusy) await sleep(firstSamplesMs);
@@ -67,13 +67,13 @@ export class Sampler {
     const isDue = ([, { fetchedMs, tookMs }]: [Executor, Sampled]) =>
       performance.now() - fetchedMs >= tookMs / share;
     const due = [...this.#sampled].filter(isDue);
-    await this.#inTime(due.map((one) => this.#collect(...one)));
+    await this.#withTimeout(due.map((one) => this.#collect(...one)));
     return this.#samples.tree(query);
   }
 
   end(): void {
     clearTimeout(this.#endTimer);
-    clearInterval(this.#lookTimer);
+    clearInterval(this.#syncTimer);
     this.#endTimer = undefined;
     const ended = [...this.#sampled].map(([executor, { inspected }]) => {
       executor.endedTasks = undefined;
@@ -87,7 +87,10 @@ export class Sampler {
   }
 
   async #open(): Promise<ThreadInspector | null> {
-    this.#lookTimer = setInterval(() => void this.#look(), this.#limits.lookForThreadsMs).unref();
+    this.#syncTimer = setInterval(
+      () => void this.#syncExecutors(),
+      this.#limits.syncExecutorsMs,
+    ).unref();
     try {
       return await ThreadInspector.open();
     } catch (error) {
@@ -97,7 +100,7 @@ export class Sampler {
   }
 
   /** Starts sampling new executors, and forgets those that have exited. */
-  async #look(): Promise<void> {
+  async #syncExecutors(): Promise<void> {
     const opened = this.#threads;
     const threads = await opened;
     if (opened !== this.#threads || threads == null) return;
@@ -111,11 +114,11 @@ export class Sampler {
       const inspected = executor.inspected(threads);
       if (inspected !== undefined) begun.push(this.#begin(executor, inspected));
     }
-    await this.#inTime(begun);
+    await this.#withTimeout(begun);
   }
 
   async #begin(executor: Executor, inspected: Inspected): Promise<void> {
-    const sampled = { inspected, isAsked: true, fetchedMs: 0, tookMs: 0 };
+    const sampled = { inspected, hasPendingRequest: true, fetchedMs: 0, tookMs: 0 };
     this.#sampled.set(executor, sampled);
     executor.endedTasks = [];
     const instructions: [string, { interval: number }?][] = [
@@ -129,12 +132,12 @@ export class Sampler {
       instructions.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
     }
     await answered(instructions.map(([method, params]) => inspected.call(method, params)));
-    sampled.isAsked = false;
+    sampled.hasPendingRequest = false;
   }
 
   async #collect(executor: Executor, sampled: Sampled): Promise<void> {
-    if (sampled.isAsked) return;
-    sampled.isAsked = true;
+    if (sampled.hasPendingRequest) return;
+    sampled.hasPendingRequest = true;
     const { inspected } = sampled;
     const askedMs = performance.now();
     // When its last profile ends, V8 discards its code map and can no longer attribute loops that were
@@ -145,7 +148,7 @@ export class Sampler {
       inspected.call("Profiler.start"),
       inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profileEnd("acme")` }),
     ]);
-    sampled.isAsked = false;
+    sampled.hasPendingRequest = false;
     sampled.fetchedMs = performance.now();
     sampled.tookMs = sampled.fetchedMs - askedMs;
     if (answer === undefined) return;
@@ -161,7 +164,7 @@ export class Sampler {
     executor.endedTasks = [];
   }
 
-  async #inTime(answers: readonly Promise<void>[]): Promise<void> {
+  async #withTimeout(answers: readonly Promise<void>[]): Promise<void> {
     if (answers.length === 0) return;
     const late = new AbortController();
     const { samplesAnswerMs } = this.#limits;

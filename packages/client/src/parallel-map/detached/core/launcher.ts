@@ -38,7 +38,7 @@ export class LauncherOutbox {
   startCoordinator: StartCause | null = null;
   stopWorker = false;
   /** If true, notify the coordinator that the job's worker has exited. */
-  tellWorkerEnded = false;
+  reportWorkerEnded = false;
   /** If true, release the run, so that the next coordinator need not wait for a heartbeat timeout. */
   releaseRun = false;
   exit = false;
@@ -110,7 +110,7 @@ function handle(
     case "worker-ended":
       state.isWorkerRunning = false;
       state.isEnding = true;
-      out.tellWorkerEnded = state.isCoordinatorRunning;
+      out.reportWorkerEnded = state.isCoordinatorRunning;
       return;
     case "coordinator-ended":
       coordinatorEnded(state, event.how, nowMs, out);
@@ -131,7 +131,7 @@ function coordinatorEnded(
   }
   // After a crash this job keeps the run, so that the new coordinator waits for the calls running here.
   out.releaseRun = how === "left" || (how === "crashed" && state.isEnding);
-  const restartMs = Math.min(detachLimits.lookMs * 2 ** (state.crashes - 1), detachLimits.queueMs);
+  const restartMs = Math.min(detachLimits.pollMs * 2 ** (state.crashes - 1), detachLimits.queueMs);
   state.startAtMs = nowMs + (how === "crashed" ? restartMs : state.patienceMs);
   if (how === "not-owner") state.beat = undefined;
 }

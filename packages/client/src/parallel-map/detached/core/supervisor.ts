@@ -85,20 +85,20 @@ export function stepSupervisor(
   out: SupervisorOutbox,
 ): void {
   for (const event of events) {
-    if (event.type === "looked") looked(state, event, nowMs, out);
+    if (event.type === "looked") onPoll(state, event, nowMs, out);
     else if (event.type === "replenished") replenished(state, event, nowMs, out);
     else {
       state.isBusy = false;
       if (event.jobs !== undefined) listed(state, event.jobs, nowMs, out);
     }
   }
-  if (state.isBusy || out.end !== null || nowMs < nextQuestionMs(state, nowMs)) return;
+  if (state.isBusy || out.end !== null || nowMs < nextQueryMs(state, nowMs)) return;
   state.isBusy = true;
   state.askedMs = nowMs;
   out.list = true;
 }
 
-function looked(
+function onPoll(
   state: SupervisorState,
   sight: SupervisorView,
   nowMs: number,
@@ -122,7 +122,7 @@ const cannotSubmit = ({ obstacle }: JobDemand): boolean =>
 const needsHelp = ({ demands }: SupervisorView): boolean =>
   Object.values(demands).some((demand) => cannotSubmit(demand) && demand.live < demand.wanted);
 
-function nextQuestionMs(state: SupervisorState, nowMs: number): number {
+function nextQueryMs(state: SupervisorState, nowMs: number): number {
   const { overdueMs, queueMs, soonMs } = detachLimits;
   if (nowMs - state.beatMs < overdueMs && !needsHelp(state.sight)) return Number.POSITIVE_INFINITY;
   const pauseMs = Math.min(Math.max((state.askedMs - state.changedMs) / 2, soonMs), queueMs);

@@ -30,9 +30,9 @@ it("publishes after the client's earlier messages, in either arrival order", () 
   const w = world();
   const early = w.ask(put("u1", ["a"]));
   expect([w.reply(early), w.answer({ op: "publish_list" })]).toEqual([undefined, []]);
-  w.say("c1", flush("u1"));
+  w.send("c1", flush("u1"));
   expect(w.reply(early)).toBeNull();
-  w.say("c1", flush("u2"));
+  w.send("c1", flush("u2"));
   expect(w.answer(put("u2", ["b"]))).toBeNull();
   expect(w.answer(get("a", "none", "b"))).toEqual([{ data, keys: [] }, null, { data, keys: [] }]);
 });
@@ -43,27 +43,27 @@ it("keeps keys alive until it is deleted or replaced", () => {
     w.submit("c1", key);
     w.finish(key);
   }
-  w.say("c1", flush("u1"));
+  w.send("c1", flush("u1"));
   w.ask(put("u1", ["d"], [["x", "y"]]));
   w.lose("c1");
   expect([w.has("x"), w.has("y")]).toEqual([true, true]);
   expect(w.answer(get("d"))).toEqual([{ data, keys: ["x", "y"] }]);
 
-  w.say("c2", flush("u2"));
+  w.send("c2", flush("u2"));
   w.ask({ ...put("u2", ["d"], [["y"]]), override: true, data: [other], client: "c2" });
   expect([w.has("x"), w.has("y"), w.state.extensions.heldBytes]).toEqual([
     false,
     true,
     other.nbytes,
   ]);
-  w.say("c2", flush("u3"));
+  w.send("c2", flush("u3"));
   w.ask({ op: "publish_delete", names: ["d", "none"], client: "c2", uid: "u3" });
   expect([w.has("y"), w.state.extensions.heldBytes]).toEqual([false, 0]);
 });
 
 it("lists names of all types in Python's order, and rejects duplicates", () => {
   const w = world();
-  for (const uid of ["u1", "u2"]) w.say("c1", flush(uid));
+  for (const uid of ["u1", "u2"]) w.send("c1", flush(uid));
   w.ask(put("u1", ["b", ["t", 1], "a"]));
   expect(w.answer({ op: "publish_list" })).toEqual([["t", 1], "a", "b"]);
   expect(w.answer(put("u2", ["a"]))).toBe("KeyError: Dataset a already exists");
@@ -75,7 +75,7 @@ it("does not wait for the flush marker of a removed client", () => {
   const stranger = w.ask({ ...put("u2", ["b"]), client: "nobody" });
   w.pass(30_000);
   expect([w.reply(mine), w.reply(stranger)].join()).toMatch(/^,TimeoutError/);
-  w.say("c1", flush("unused"));
+  w.send("c1", flush("unused"));
   w.lose("c1");
   expect(w.reply(mine)).toContain("TimeoutError");
   const { waiting, flushing, flushed } = w.state.extensions;
@@ -86,6 +86,6 @@ it("lets only one request wait for each flush marker", () => {
   const w = world();
   const first = w.ask(put("u1", ["a"]));
   expect(w.answer(put("u1", ["b"]))).toMatch(/^ValueError/);
-  w.say("c1", flush("u1"));
+  w.send("c1", flush("u1"));
   expect(w.reply(first)).toBeNull();
 });

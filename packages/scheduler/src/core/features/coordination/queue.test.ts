@@ -79,12 +79,12 @@ it("keeps a future alive until its reader confirms it", () => {
   w.finish("a");
   w.ask({ op: "queue_put", name: "q", key: "a" });
   w.ask({ op: "queue_put", name: "q", key: "a" });
-  w.say("c1", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c1", { op: "client-releases-keys", keys: ["a"] });
   for (const left of [1, 0]) {
     expect(w.answer(get)).toEqual({ type: "Future", value: "a", state: "memory" });
-    w.say("c2", { op: "queue-future-release", name: "q", key: "a" });
-    expect(w.told.get("c2")?.at(-1)).toMatchObject({ op: "key-in-memory", key: "a" });
-    w.say("c2", { op: "client-releases-keys", keys: ["a"] });
+    w.send("c2", { op: "queue-future-release", name: "q", key: "a" });
+    expect(w.received.get("c2")?.at(-1)).toMatchObject({ op: "key-in-memory", key: "a" });
+    w.send("c2", { op: "client-releases-keys", keys: ["a"] });
     expect(w.has("a")).toBe(left > 0);
   }
 });
@@ -94,11 +94,11 @@ it("is deleted with its items and waiters when its last user leaves", () => {
   w.ask({ op: "queue_create", name: "q", maxsize: 1 });
   w.submit("c1", "a");
   w.ask({ op: "queue_put", name: "q", key: "a" });
-  w.say("c1", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c1", { op: "client-releases-keys", keys: ["a"] });
   const waiting = w.ask(put(2));
-  w.say("c1", { op: "queue_release", name: "q" });
+  w.send("c1", { op: "queue_release", name: "q" });
   expect([w.answer(size), w.has("a")]).toEqual([1, true]);
-  w.say("c2", { op: "queue_release", name: "q" });
+  w.send("c2", { op: "queue_release", name: "q" });
   expect(w.has("a")).toBe(false);
   expect(w.reply(waiting)).toContain("KeyError");
   expect([w.answer(size), w.answer(get), w.answer(put(1))].join()).toMatch(/(KeyError.*){3}/);

@@ -21,8 +21,8 @@ const fire = (...keys: string[]) => ({
 it("runs a fire-and-forget task once, and then forgets it", () => {
   const w = world();
   for (const key of ["good", "bad"]) w.submit("c1", key);
-  w.say("c1", fire("good", "bad", "unknown"));
-  w.say("c1", { op: "client-releases-keys", keys: ["good", "bad"] });
+  w.send("c1", fire("good", "bad", "unknown"));
+  w.send("c1", { op: "client-releases-keys", keys: ["good", "bad"] });
   w.lose("c1");
   expect([w.has("good"), w.has("bad")]).toEqual([true, true]);
   w.finish("good");
@@ -33,9 +33,9 @@ it("runs a fire-and-forget task once, and then forgets it", () => {
 it("keeps a fire-and-forget result for clients that desire it", () => {
   const w = world();
   w.submit("c1", "a");
-  w.say("c1", fire("a"));
+  w.send("c1", fire("a"));
   w.finish("a");
-  w.say("c1", fire("a"));
+  w.send("c1", fire("a"));
   expect([w.has("a"), w.state.clients.size]).toEqual([true, 1]);
 });
 
@@ -109,7 +109,7 @@ it("spreads actors, and loses an actor with its host despite other handles", () 
   expect(w.state.tasks.get("b" as TaskKey)?.state).toBe("erred");
   w.submit("c1", "c", { actors: ["c"] });
   expect(w.state.tasks.get("c" as TaskKey)?.processing?.worker.address).toBe(home?.address);
-  w.say("c1", { op: "client-releases-keys", keys: ["a", "b", "c"] });
+  w.send("c1", { op: "client-releases-keys", keys: ["a", "b", "c"] });
   expect(w.state.actors.size).toBe(0);
 });
 
@@ -132,7 +132,7 @@ it("removes the metadata under a task's key along with the task", () => {
   w.submit("c1", "a");
   w.ask({ op: "set_metadata", keys: ["a", "note"], value: 1 });
   w.ask({ op: "set_metadata", keys: ["else"], value: 2 });
-  w.say("c1", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c1", { op: "client-releases-keys", keys: ["a"] });
   expect([...w.state.metadata.keys()]).toEqual(["else"]);
   const left = w.state.metadataBytes;
   w.ask({ op: "set_metadata", keys: ["else"], value: 3 });

@@ -130,7 +130,7 @@ function giveVariable(
   const token = `${settings.incarnation}.${extensions.tokens}`;
   const tokens = getOrInsert(variable.handedOut, stored.key, () => new Map());
   for (const oldest of tokens.keys()) {
-    if (tokens.size < coreLimits.handedOut) break;
+    if (tokens.size < coreLimits.maxUnconfirmedReads) break;
     tokens.delete(oldest);
   }
   tokens.set(token, (request.client ?? null) as ClientId | null);

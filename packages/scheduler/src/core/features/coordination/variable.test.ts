@@ -41,18 +41,18 @@ it("keeps a future alive until it is replaced and its readers confirm it", () =>
   w.submit("c1", "a");
   w.finish("a");
   expect(w.answer({ ...set, key: "a" })).toBeNull();
-  w.say("c1", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c1", { op: "client-releases-keys", keys: ["a"] });
   expect(w.has("a")).toBe(true);
 
   const record = w.answer(get) as { token: string };
   expect(record).toMatchObject({ type: "Future", value: "a", state: "memory" });
   w.ask({ ...set, data: 1 });
   expect(w.has("a")).toBe(true);
-  w.say("c2", { ...confirm, token: record.token });
-  expect(w.told.get("c2")?.at(-1)).toMatchObject({ op: "key-in-memory", key: "a" });
+  w.send("c2", { ...confirm, token: record.token });
+  expect(w.received.get("c2")?.at(-1)).toMatchObject({ op: "key-in-memory", key: "a" });
   expect(w.state.clients.has("variable-x" as never)).toBe(false);
   expect(w.has("a")).toBe(true);
-  w.say("c2", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c2", { op: "client-releases-keys", keys: ["a"] });
   expect(w.has("a")).toBe(false);
 });
 
@@ -62,8 +62,8 @@ it("does not wait for the confirmation of a client that is gone", () => {
   w.finish("a");
   w.ask({ ...set, key: "a" });
   w.ask(get);
-  w.say("c1", { op: "variable_delete", name: "x" });
-  w.say("c1", { op: "client-releases-keys", keys: ["a"] });
+  w.send("c1", { op: "variable_delete", name: "x" });
+  w.send("c1", { op: "client-releases-keys", keys: ["a"] });
   expect(w.has("a")).toBe(true);
   w.lose("c2");
   expect(w.has("a")).toBe(false);

@@ -19,14 +19,14 @@ function after(world: World, ms: number, ...events: SchedulerEvent[]): Outbox {
 
 it("reports the remaining tasks to a progress bar until all are done", () => {
   const { world } = play(begin);
-  const wish = {
+  const request = {
     keys: [taskKey("sum-1")],
     complete: true,
     groups: "prefix",
     everyMs: 100,
   } as const;
-  const first = after(world, 0, { type: "watched", watchId: 7, wish });
-  const told = (inc: number, sum: number) => [
+  const first = after(world, 0, { type: "watched", watchId: 7, request });
+  const reported = (inc: number, sum: number) => [
     {
       watchId: 7,
       report: {
@@ -36,14 +36,14 @@ it("reports the remaining tasks to a progress bar until all are done", () => {
       },
     },
   ];
-  expect(first.progress).toEqual(told(1, 1));
+  expect(first.progress).toEqual(reported(1, 1));
   expect(first.wakeAtMs).toBe(world.nowMs + 100);
   expect(after(world, 99).progress).toEqual([]);
   world.fromWorker("w1", finished("inc-1", world));
-  expect(after(world, 1, ...world.events.splice(0)).progress).toEqual(told(0, 1));
+  expect(after(world, 1, ...world.events.splice(0)).progress).toEqual(reported(0, 1));
   const run = [...world.state.tasks.values()].find((task) => task.key === "sum-1")?.runId ?? 0;
   world.fromWorker("w1", { ...finished("sum-1", world), run_id: run });
-  expect(after(world, 100, ...world.events.splice(0)).progress).toEqual(told(0, 0));
+  expect(after(world, 100, ...world.events.splice(0)).progress).toEqual(reported(0, 0));
   expect(after(world, 1_000).progress).toEqual([]);
 });
 
@@ -62,8 +62,13 @@ function finished(key: string, world: World) {
 
 it("waits for unknown keys, and stops when the watcher leaves", () => {
   const { world } = play(begin);
-  const wish = { keys: [taskKey("later")], complete: false, groups: "all", everyMs: 100 } as const;
-  expect(after(world, 0, { type: "watched", watchId: 1, wish }).progress).toEqual([]);
+  const request = {
+    keys: [taskKey("later")],
+    complete: false,
+    groups: "all",
+    everyMs: 100,
+  } as const;
+  expect(after(world, 0, { type: "watched", watchId: 1, request }).progress).toEqual([]);
   const { wakeAtMs } = after(world, 0, { type: "unwatched", watchId: 1 });
   expect(wakeAtMs).toBeGreaterThan(world.nowMs + 100);
 });

@@ -339,8 +339,8 @@ function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): v
   state.parked.delete(parked.requestId);
   announce(turn, ["all"], "rebalance", { moved_keys: job.moves.length });
   const keys = Array.from(job.failed, (key) => wireKey(key as TaskKey));
-  const isToldOf = job.isNamed && keys.length > 0;
-  reply(turn, parked.requestId, isToldOf ? { status: "partial-fail", keys } : ok);
+  const isReported = job.isNamed && keys.length > 0;
+  reply(turn, parked.requestId, isReported ? { status: "partial-fail", keys } : ok);
 }
 
 interface Side {

@@ -186,7 +186,7 @@ export function manageMemory(turn: Turn, requestId: RequestId, { method }: Manag
 }
 
 /** Runs the memory manager periodically while there are replicated tasks. */
-export function tendReplicas(turn: Turn): void {
+export function updateReplicas(turn: Turn): void {
   const { memoryManager, replicated } = turn.state;
   if (!memoryManager.isRunning || replicated.size === 0) {
     memoryManager.nextMs = Number.POSITIVE_INFINITY;

@@ -8,7 +8,7 @@ import { newState } from "../table.js";
 import { noteActivity } from "./activities.js";
 import { status } from "./status.js";
 
-const tell = (...events: [topic: string | string[], message: unknown][]) => {
+const logEvents = (...events: [topic: string | string[], message: unknown][]) => {
   const state = newState({ id: "Scheduler-1" });
   const turn = new Turn(state, newOutbox(), 1_000);
   for (const [topic, message] of events) noteActivity(turn, topic, message);
@@ -50,7 +50,7 @@ const map = {
 
 it("keeps the latest status of each map and each cluster's jobs", () => {
   const job = { id: 17, state: "PENDING", reason: "Priority", workers: new WholeFloat(2) };
-  const { maps, jobs } = tell(
+  const { maps, jobs } = logEvents(
     ["acme-map", wire(map)],
     ["acme-map", wire({ ...map, id: "m2" })],
     [["other", "acme-map"], wire({ ...map, done: 9 })],
@@ -69,8 +69,8 @@ it("counts a map's calls once, however often they are reported", () => {
   const state = newState({ id: "Scheduler-1" });
   const turn = new Turn(state, newOutbox(), 1_000);
   const later = { ...map, done: 8, failed: 2, failures: [failure, { ...failure, index: 5 }] };
-  for (const said of [map, later, { ...later, failures: [] }]) {
-    noteActivity(turn, "acme-map", wire(said));
+  for (const fields of [map, later, { ...later, failures: [] }]) {
+    noteActivity(turn, "acme-map", wire(fields));
   }
   const { totals, maps } = status(state);
   expect(totals).toEqual({ done: 8, failed: 2, skipped: 0, open: 0 });
@@ -79,7 +79,7 @@ it("counts a map's calls once, however often they are reported", () => {
 
 it("ignores malformed reports, and limits the size of valid ones", () => {
   const odd = [null, 5, "x", [], {}, { id: "x" }, { ...map, id: {} }, { ...map, state: "odd" }];
-  const none = tell(
+  const none = logEvents(
     ...odd.map((one): [string, unknown] => ["acme-map", wire(one)]),
     ...odd.map((one): [string, unknown] => ["acme-jobs", wire(one)]),
     ["acme-jobs", wire({ cluster: "c", jobs: odd.slice(0, 5) })],
@@ -88,7 +88,7 @@ it("ignores malformed reports, and limits the size of valid ones", () => {
   expect(none).toEqual({ maps: [], jobs: [] });
 
   const long = "x".repeat(100_000);
-  const [first] = tell([
+  const [first] = logEvents([
     "acme-map",
     wire({
       ...map,
@@ -102,6 +102,6 @@ it("ignores malformed reports, and limits the size of valid ones", () => {
   const many = Array.from({ length: 500 }, (_, i): [string, unknown] => {
     return ["acme-map", wire({ ...map, id: `m${i}` })];
   });
-  expect(tell(...many).maps.length).toBe(coreLimits.activityMaps);
-  expect(tell(...many).maps[0]?.id).toBe("m499");
+  expect(logEvents(...many).maps.length).toBe(coreLimits.activityMaps);
+  expect(logEvents(...many).maps[0]?.id).toBe("m499");
 });

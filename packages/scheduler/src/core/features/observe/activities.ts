@@ -25,7 +25,7 @@ export class Activities {
   jobs: Map<string, readonly JobStatus[]> = new Map();
 }
 
-type Said = ReadonlyMap<unknown, unknown>;
+type Fields = ReadonlyMap<unknown, unknown>;
 
 type Turn = TurnWith<{ activities: Activities; outcomes: Outcomes }>;
 
@@ -50,30 +50,30 @@ export function noteActivity(
 }
 
 /** Each message has the counts so far, and the failures that are new. */
-function noteMap({ state, nowMs }: Turn, said: Said): void {
-  const told = mapIn(said);
-  if (told === null) return;
+function noteMap({ state, nowMs }: Turn, fields: Fields): void {
+  const reported = mapIn(fields);
+  if (reported === null) return;
   const { activities, outcomes } = state;
-  const before = activities.maps.get(told.id);
-  const failed = told.failed - (before?.status.failed ?? 0);
-  countEnded(outcomes, functionOf(told), told.done - (before?.status.done ?? 0), failed);
+  const before = activities.maps.get(reported.id);
+  const failed = reported.failed - (before?.status.failed ?? 0);
+  countEnded(outcomes, functionOf(reported), reported.done - (before?.status.done ?? 0), failed);
   outcomes.failedCalls += failed;
   const { activityFailures, activityMaps, failedCallsKept, failuresKept, longRuns } = coreLimits;
   const failures = before?.failures ?? new Map<number, FailedCall>();
-  for (const call of listIn(said, "failures", failedCallsKept - failures.size).map(failureIn)) {
+  for (const call of listIn(fields, "failures", failedCallsKept - failures.size).map(failureIn)) {
     const isWhole = failures.size < failuresKept;
     failures.set(call.index, isWhole ? call : { ...call, traceback: "", output: "" });
   }
   const first = [...failures.values()].slice(0, activityFailures);
-  const longest = listIn(said, "longest", longRuns).map((one) => {
+  const longest = listIn(fields, "longest", longRuns).map((one) => {
     return {
       map: textIn(one, "map"),
       index: numberIn(one, "index"),
       inputs: textIn(one, "inputs"),
     };
   });
-  const known = { status: { ...told, failures: first }, heardMs: nowMs, failures, longest };
-  keepLatest(activities.maps, told.id, known, activityMaps);
+  const known = { status: { ...reported, failures: first }, heardMs: nowMs, failures, longest };
+  keepLatest(activities.maps, reported.id, known, activityMaps);
   let room: number = failedCallsKept;
   for (const map of [...activities.maps.values()].reverse()) {
     if (map.failures.size > room) map.failures.clear();
@@ -105,8 +105,8 @@ export function inputsOfCall(
   map: string | undefined,
   index: number | null,
 ): string | null {
-  const told = [...maps.values()].flatMap(({ longest }) => longest);
-  return told.find((call) => call.map === map && call.index === index)?.inputs ?? null;
+  const reported = [...maps.values()].flatMap(({ longest }) => longest);
+  return reported.find((call) => call.map === map && call.index === index)?.inputs ?? null;
 }
 
 function keepLatest<T>(known: Map<string, T>, id: string, one: T, most: number): void {
@@ -122,64 +122,64 @@ const states: readonly unknown[] = [
   "cancelled",
 ] satisfies readonly MapStatus["state"][];
 
-function mapIn(said: Said): Omit<MapStatus, "failures"> | null {
-  const id = textIn(said, "id");
-  const state = said.get("state");
-  const startedMs = numberIn(said, "startedMs");
+function mapIn(fields: Fields): Omit<MapStatus, "failures"> | null {
+  const id = textIn(fields, "id");
+  const state = fields.get("state");
+  const startedMs = numberIn(fields, "startedMs");
   if (id === null || startedMs === null || !states.includes(state)) return null;
   return {
     id,
-    name: textIn(said, "name") ?? id,
+    name: textIn(fields, "name") ?? id,
     state: state as MapStatus["state"],
-    calls: numberIn(said, "calls"),
-    done: numberIn(said, "done") ?? 0,
-    failed: numberIn(said, "failed") ?? 0,
+    calls: numberIn(fields, "calls"),
+    done: numberIn(fields, "done") ?? 0,
+    failed: numberIn(fields, "failed") ?? 0,
     startedMs,
-    endedMs: numberIn(said, "endedMs"),
-    folder: textIn(said, "folder"),
-    container: textIn(said, "container"),
-    reportCommand: textIn(said, "reportCommand", coreLimits.failureTraceback),
-    kinds: listIn(said, "kinds", coreLimits.activityFailures).flatMap(kindIn),
+    endedMs: numberIn(fields, "endedMs"),
+    folder: textIn(fields, "folder"),
+    container: textIn(fields, "container"),
+    reportCommand: textIn(fields, "reportCommand", coreLimits.failureTraceback),
+    kinds: listIn(fields, "kinds", coreLimits.activityFailures).flatMap(kindIn),
   };
 }
 
-const failureIn = (said: Said): FailedCall => ({
-  index: numberIn(said, "index") ?? 0,
-  error: textIn(said, "error") ?? "",
-  traceback: textIn(said, "traceback", coreLimits.failureTraceback) ?? "",
-  inputs: textIn(said, "inputs") ?? "",
-  worker: textIn(said, "worker") ?? "",
-  output: textIn(said, "output", coreLimits.failureTraceback) ?? "",
-  log: textIn(said, "log"),
+const failureIn = (fields: Fields): FailedCall => ({
+  index: numberIn(fields, "index") ?? 0,
+  error: textIn(fields, "error") ?? "",
+  traceback: textIn(fields, "traceback", coreLimits.failureTraceback) ?? "",
+  inputs: textIn(fields, "inputs") ?? "",
+  worker: textIn(fields, "worker") ?? "",
+  output: textIn(fields, "output", coreLimits.failureTraceback) ?? "",
+  log: textIn(fields, "log"),
 });
 
-function kindIn(said: Said): MapStatus["kinds"] {
-  const kind = textIn(said, "kind");
-  return kind === null ? [] : [{ kind, count: numberIn(said, "count") ?? 0 }];
+function kindIn(fields: Fields): MapStatus["kinds"] {
+  const kind = textIn(fields, "kind");
+  return kind === null ? [] : [{ kind, count: numberIn(fields, "count") ?? 0 }];
 }
 
 /** Reads up to `most` entries of a list field, skipping entries that are not maps. */
-function listIn(said: Said, name: string, most: number): Said[] {
-  const list = said.get(name);
+function listIn(fields: Fields, name: string, most: number): Fields[] {
+  const list = fields.get(name);
   return Array.isArray(list) ? list.slice(0, most).filter((one) => one instanceof Map) : [];
 }
 
-function jobIn(cluster: string, said: unknown): JobStatus | null {
-  const id = said instanceof Map ? textIn(said, "id") : null;
-  if (!(said instanceof Map) || id === null) return null;
+function jobIn(cluster: string, fields: unknown): JobStatus | null {
+  const id = fields instanceof Map ? textIn(fields, "id") : null;
+  if (!(fields instanceof Map) || id === null) return null;
   return {
     cluster,
     id,
-    name: textIn(said, "name") ?? id,
-    state: textIn(said, "state") ?? "unknown",
-    reason: textIn(said, "reason"),
-    expectedStartMs: numberIn(said, "expectedStartMs"),
-    workers: numberIn(said, "workers") ?? 0,
+    name: textIn(fields, "name") ?? id,
+    state: textIn(fields, "state") ?? "unknown",
+    reason: textIn(fields, "reason"),
+    expectedStartMs: numberIn(fields, "expectedStartMs"),
+    workers: numberIn(fields, "workers") ?? 0,
   };
 }
 
 /** Reads a text field. Numbers, such as job ids, are converted to text. */
-function textIn(map: Said, name: string, length: number = coreLimits.failureText): string | null {
+function textIn(map: Fields, name: string, length: number = coreLimits.failureText): string | null {
   const value = plainNumber(map.get(name));
   if (typeof value === "number") return String(value);
   return typeof value === "string" ? shortened(value, length) : null;

@@ -109,7 +109,7 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
     const sum = getOrInsert(sums, name, () => ({ function: name, count: 0, bytes: 0 }));
     sum.count += 1;
     sum.bytes += Math.max(0, task.nbytes);
-    if (++seen % coreLimits.lookedAtOnce === 0) yield;
+    if (++seen % coreLimits.tasksPerYield === 0) yield;
   }
   return [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, coreLimits.detailTasks);
 }

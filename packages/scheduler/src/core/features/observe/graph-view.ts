@@ -36,19 +36,19 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
   );
   const largest = live.sort((a, b) => b.size - a.size).slice(0, coreLimits.graphTasks);
   const places = new Map(largest.map((prefix, place) => [prefix, place]));
-  const most = Math.ceil(coreLimits.graphLooked / Math.max(1, places.size));
+  const most = Math.ceil(coreLimits.graphSampleTasks / Math.max(1, places.size));
   const counts = new Map<number, number>();
   const seen = new Map<TaskPrefix, number>();
-  let looked = 0;
+  let examined = 0;
   let steps = 0;
   for (const task of state.tasks.values()) {
-    if (++steps % coreLimits.lookedAtOnce === 0) yield;
+    if (++steps % coreLimits.tasksPerYield === 0) yield;
     const { prefix } = task.group;
     const place = places.get(prefix);
     const number = seen.get(prefix) ?? 0;
     seen.set(prefix, number + 1);
     if (place === undefined || number % Math.ceil(prefix.size / most) !== 0) continue;
-    looked += 1;
+    examined += 1;
     for (const from of neededBy(task, places)) {
       const edge = from * places.size + place;
       counts.set(edge, (counts.get(edge) ?? 0) + 1);
@@ -62,7 +62,7 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
     function: name,
     states: byName(states),
   }));
-  return { of: "functions", nodes, edges, looked, total: state.tasks.size };
+  return { of: "functions", nodes, edges, looked: examined, total: state.tasks.size };
 }
 
 /** Returns the node indices of the functions that produce a task's first `graphInputs` inputs. */

@@ -10,7 +10,7 @@ import type { Timeline } from "./timeline.js";
 
 type Turn = TurnWith<{ topics: TopicEvents; timeline: Timeline }>;
 
-function tell(turn: Turn, fields: Readonly<Record<string, unknown>>): void {
+function logInterruption(turn: Turn, fields: Readonly<Record<string, unknown>>): void {
   if (!turn.state.topics.subscribers.has(interruptionsTopic)) return;
   logEvent(turn, interruptionsTopic, new Map(Object.entries(fields)));
 }
@@ -30,17 +30,28 @@ function startedTasks(
   return processing.size === 1 ? [...processing].map((task) => ({ task, startMs })) : [];
 }
 
-export function noteCutShort(turn: Turn, lost: WorkerState): void {
+export function recordInterrupted(turn: Turn, lost: WorkerState): void {
   const { address: worker } = lost;
   const nowMs = turn.nowMs - turn.state.settings.startedMs;
   const running = startedTasks(turn, lost);
   const tasks = running.map(({ task }) => task);
   reserveIfSilent(turn, lost, tasks);
   for (const { task, startMs } of running) {
-    tell(turn, { key: task.key, worker, ran_ms: nowMs - startMs, alone: running.length === 1 });
+    logInterruption(turn, {
+      key: task.key,
+      worker,
+      ran_ms: nowMs - startMs,
+      alone: running.length === 1,
+    });
   }
 }
 
-export function tellDeath(turn: Turn, { key }: Task, { address }: WorkerState, end: RunEnd): void {
-  if (end.op === "task-erred" && end.died) tell(turn, { key, worker: address, death: end.death });
+export function reportWorkerDeath(
+  turn: Turn,
+  { key }: Task,
+  { address }: WorkerState,
+  end: RunEnd,
+): void {
+  if (end.op === "task-erred" && end.died)
+    logInterruption(turn, { key, worker: address, death: end.death });
 }

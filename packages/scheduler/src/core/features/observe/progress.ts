@@ -5,13 +5,13 @@ import { each } from "../../engine/collections.js";
 import type { Task } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
-import type { FeatureEvent, WatchWish } from "../../events.js";
+import type { FeatureEvent, WatchRequest } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
 type Turn = TurnWith<{ watches: Watches }>;
 
 interface Watch {
-  readonly wish: WatchWish;
+  readonly request: WatchRequest;
   /** Null until the graph with the watched keys has arrived. */
   progress: Progress | null;
   nextMs: number;
@@ -25,8 +25,8 @@ export class Watches {
 type Watched = Extract<FeatureEvent, { type: "watched" }>;
 
 /** Adds a watcher. Reports begin once its keys are known. */
-export function watch({ state, nowMs }: Turn, { watchId, wish }: Watched): void {
-  state.watches.open.set(watchId, { wish, progress: null, nextMs: nowMs });
+export function watch({ state, nowMs }: Turn, { watchId, request }: Watched): void {
+  state.watches.open.set(watchId, { request, progress: null, nextMs: nowMs });
   state.watches.nextMs = nowMs;
 }
 
@@ -35,38 +35,43 @@ export function unwatch({ state }: Turn, { watchId }: Pick<Watched, "watchId">):
 }
 
 /** Sends the progress reports that are due. */
-export function tellWatchers(turn: Turn): void {
+export function reportProgress(turn: Turn): void {
   const { watches } = turn.state;
   if (watches.open.size === 0) return;
   if (watches.nextMs <= turn.nowMs) {
     watches.nextMs = Number.POSITIVE_INFINITY;
     for (const [watchId, one] of watches.open) {
-      if (one.nextMs <= turn.nowMs) look(turn, watchId, one);
+      if (one.nextMs <= turn.nowMs) pollWatch(turn, watchId, one);
       watches.nextMs = Math.min(watches.nextMs, one.nextMs);
     }
   }
   wakeBy(turn, watches.nextMs);
 }
 
-function look(turn: Turn, watchId: number, one: Watch): void {
-  const { wish } = one;
-  one.progress ??= beginProgress(turn.state, wish.keys, wish.complete, wish.groups === "spans");
+function pollWatch(turn: Turn, watchId: number, one: Watch): void {
+  const { request } = one;
+  one.progress ??= beginProgress(
+    turn.state,
+    request.keys,
+    request.complete,
+    request.groups === "spans",
+  );
   // Poll large graphs less often, so that polling does not dominate the scheduler's time.
-  const looked = one.progress?.remaining.size ?? 0;
-  one.nextMs = turn.nowMs + Math.max(wish.everyMs, looked * coreLimits.watchPausePerTaskMs);
+  const examined = one.progress?.remaining.size ?? 0;
+  one.nextMs = turn.nowMs + Math.max(request.everyMs, examined * coreLimits.watchPausePerTaskMs);
   if (one.progress === null) return;
   followProgress(turn.state, one.progress);
-  turn.out.progress.push({ watchId, report: reportOf(one.progress, wish.groups) });
+  turn.out.progress.push({ watchId, report: reportOf(one.progress, request.groups) });
   if (one.progress.status === null) return;
   turn.state.watches.open.delete(watchId);
   one.nextMs = Number.POSITIVE_INFINITY;
 }
 
-function reportOf(progress: Progress, groups: WatchWish["groups"]): object {
+function reportOf(progress: Progress, groups: WatchRequest["groups"]): object {
   return { ...countsOf(progress, groups), status: progress.status, ...progress.error };
 }
 
-function countsOf(progress: Progress, groups: WatchWish["groups"]): object {
+function countsOf(progress: Progress, groups: WatchRequest["groups"]): object {
   const { all, total, remaining, spans } = progress;
   if (groups === "all") return { all: total, remaining: remaining.size };
   const left = remainingByGroup(progress);

@@ -274,9 +274,9 @@ export function stopCollecting(turn: Turn, asked: Asked<"stop_task_metadata">): 
     return;
   }
   const ended = collected.ended.select((mark) => Math.abs(mark) >= first);
-  const said = new Map(collected.metadata);
+  const metadata = new Map(collected.metadata);
   reply(turn, asked.requestId, {
-    metadata: longMap(ended, (key) => said.get(key)?.metadata ?? null),
+    metadata: longMap(ended, (key) => metadata.get(key)?.metadata ?? null),
     state: longMap(ended, (_, mark) => (mark < 0 ? "erred" : "memory")),
   });
   stop(turn, name);
@@ -302,7 +302,7 @@ function stop({ state }: Turn, name: string): void {
   if (oldest < gone) return;
   for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
   ended.keep((mark) => Math.abs(mark) >= oldest);
-  for (const [key, said] of metadata) if (said.started < oldest) metadata.delete(key);
+  for (const [key, recorded] of metadata) if (recorded.started < oldest) metadata.delete(key);
 }
 
 /** Starts tracking a new graph's tasks, if a collector is active. */
@@ -322,9 +322,9 @@ export function collect({ state: { collected } }: Turn, task: Task): void {
   if (started === undefined) return;
   awaited.delete(task.key);
   ended.add(task.key, task.state === "erred" ? -started : started);
-  const said = task.rare?.metadata;
-  if (said === undefined || said === null) metadata.delete(task.key);
-  else metadata.set(task.key, { started, metadata: said });
+  const recorded = task.rare?.metadata;
+  if (recorded === undefined || recorded === null) metadata.delete(task.key);
+  else metadata.set(task.key, { started, metadata: recorded });
 }
 
 const partLength = 1_000;

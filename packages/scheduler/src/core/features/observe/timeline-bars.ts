@@ -158,7 +158,7 @@ function kindAfter(last: Bar, next: Bar): number {
  */
 export function coarserMs({ parts, resolutionMs }: Bars): number {
   const some = parts.flatMap(({ columns: { busyMs, count } }) => {
-    return looks.map((at) => (busyMs[at] as number) / (count[at] as number));
+    return sampleOffsets.map((at) => (busyMs[at] as number) / (count[at] as number));
   });
   const usualMs = some.sort((a, b) => a - b)[some.length >> 1] ?? 0;
   let coarser = 2 * resolutionMs;
@@ -167,7 +167,7 @@ export function coarserMs({ parts, resolutionMs }: Bars): number {
 }
 
 /** The positions at which each part is sampled. */
-const looks = Array.from({ length: 8 }, (_, i) => (i * BarColumns.capacity) / 8);
+const sampleOffsets = Array.from({ length: 8 }, (_, i) => (i * BarColumns.capacity) / 8);
 
 /** Rebuilds bars at a coarser resolution, a few parts at a time, while the source keeps growing. */
 export class Condensing {

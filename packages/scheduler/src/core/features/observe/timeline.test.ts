@@ -169,15 +169,15 @@ it("corrects for a worker's clock skew, and omits invalid spans", () => {
       ["stop", stop],
     ]),
   ];
-  const say = (key: string, startstops: unknown) =>
+  const send = (key: string, startstops: unknown) =>
     recordBars(stage.turn, stage.task(key), stage.worker(), {
       op: "task-finished",
       startstops,
     } as never);
   stage.now(400);
-  say("late-1", spans(1_000, 1_000.2));
+  send("late-1", spans(1_000, 1_000.2));
   for (const nonsense of [[], spans("x", 1), spans(null, {}), spans(-1e300, 5), [new Map()]])
-    say("bad-1", nonsense);
+    send("bad-1", nonsense);
   expect(bars(timelineOf(stage.state)).map(short)).toEqual([
     "1/0 ahead 0-100 ×1",
     "1/0 late 200-400 ×1",
@@ -283,14 +283,14 @@ it("shows running tasks, and distinguishes those waiting for subtasks", () => {
     const messages = [by === undefined ? message : { ...message, submitting_task: by }];
     return { type: "client-messages", link: 9, messages };
   };
-  const say = (message: object) => ({
+  const send = (message: object) => ({
     type: "worker-messages",
     link: 1,
     messages: [{ stimulus_id: "s", ...message }],
   });
   const [outer] = at(0, client, submit(0, ["outer-1"]));
   const { run_id } = outer as { run_id: number };
-  at(100, say({ op: "long-running", key: "outer-1", run_id, compute_duration: 0.1 }));
+  at(100, send({ op: "long-running", key: "outer-1", run_id, compute_duration: 0.1 }));
   const [inner] = at(100, submit(1, ["inner-1"], "outer-1"));
   expect(inner?.key).toBe("inner-1");
   const executing = new Map([
@@ -318,8 +318,8 @@ it("shows running tasks, and distinguishes those waiting for subtasks", () => {
       ["stop", startedMs / 1_000 + stop],
     ]);
   const ended = { op: "task-finished", nbytes: 1, type: null, typename: "int" };
-  at(500, say({ ...ended, key: "inner-1", run_id: inner?.run_id, startstops: [span(0.1, 0.5)] }));
-  at(600, say({ ...ended, key: "outer-1", run_id, startstops: [span(0, 0.6)] }));
+  at(500, send({ ...ended, key: "inner-1", run_id: inner?.run_id, startstops: [span(0.1, 0.5)] }));
+  at(600, send({ ...ended, key: "outer-1", run_id, startstops: [span(0, 0.6)] }));
   expect(
     bars(timelineOf(state))
       .map((bar) => `${bar.kind} ${short(bar)}`)

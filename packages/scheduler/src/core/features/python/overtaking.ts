@@ -59,7 +59,7 @@ export function retry(
   if (client !== undefined) {
     // Dask's client raises an error for any returned key that it has no future for.
     tasks = tasks.filter((task) => has(task.whoWants, client));
-    const pauseMs = coreLimits.retoldMs;
+    const pauseMs = coreLimits.resendMs;
     if (client.acme === 0) {
       state.retried.push({ client, tasks, atMs: turn.nowMs + pauseMs, pauseMs });
       dueBy(turn, turn.nowMs + pauseMs);
@@ -77,14 +77,14 @@ function dueBy({ state }: Turn, atMs: number): void {
 }
 
 /** Resends outcomes with backoff, since they are not acknowledged. Returns false after the last time. */
-function tellRetried(turn: Turn, one: Retried): boolean {
+function reportRetried(turn: Turn, one: Retried): boolean {
   if (one.atMs > turn.nowMs) return true;
   for (const task of one.tasks) {
     if (has(task.whoWants, one.client)) report(turn, one.client, task);
   }
   one.pauseMs *= 4;
   one.atMs = turn.nowMs + one.pauseMs;
-  return one.pauseMs <= coreLimits.retoldMaxMs;
+  return one.pauseMs <= coreLimits.resendMaxMs;
 }
 
 /** Starts ignoring releases of keys that are scattered again. Returns undefined if there are none. */
@@ -138,11 +138,11 @@ export function answerRenewed(
   dueBy(turn, renewal.untilMs);
 }
 
-export function tendOvertaking(turn: Turn): void {
+export function updateOvertaking(turn: Turn): void {
   const { state } = turn;
   if (state.overtakenMs <= turn.nowMs) {
     state.overtakenMs = Number.POSITIVE_INFINITY;
-    state.retried = state.retried.filter((one) => tellRetried(turn, one));
+    state.retried = state.retried.filter((one) => reportRetried(turn, one));
     for (const { atMs } of state.retried) dueBy(turn, atMs);
     state.answers = state.answers.filter((one) => !answered(turn, one));
     for (const { untilMs } of state.answers) dueBy(turn, untilMs);

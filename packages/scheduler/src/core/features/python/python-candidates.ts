@@ -7,14 +7,14 @@ import { groupBy } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import type { UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import type { QuestionTask } from "../../outbox.js";
+import type { PythonWork } from "../../outbox.js";
 import { processMemory } from "../data/memory.js";
 
 /** Represents the scheduler's Python helper process, in place of a worker. */
 export const helper = "helper";
 
 export interface Asked {
-  task: QuestionTask;
+  task: PythonWork;
   /** True to include the graph's large buffers, because an earlier attempt needed them. */
   isWhole: boolean;
   /** The process working on the question, or null if it is unassigned. */
@@ -36,16 +36,16 @@ function atWork({ open }: Candidates): AtWork {
 }
 
 /** Returns the least busy worker that has not failed the question, preferring the client's Dask version. */
-export function leastBusy(questions: Candidates, question: Asked): WorkerState | null {
-  const { workers } = questions;
-  const wanted = question.task.type === "unfold" ? question.task.dask : null;
+export function leastBusy(pythonRequests: Candidates, request: Asked): WorkerState | null {
+  const { workers } = pythonRequests;
+  const wanted = request.task.type === "unfold" ? request.task.dask : null;
   const same = wanted === null ? undefined : workers.get(wanted);
-  const busy = atWork(questions);
-  const found = same === undefined ? null : leastBusyOf(same, question, busy);
+  const busy = atWork(pythonRequests);
+  const found = same === undefined ? null : leastBusyOf(same, request, busy);
   if (found !== null) return found;
   let best: WorkerState | null = null;
   for (const others of workers.values()) {
-    const one = others === same ? null : leastBusyOf(others, question, busy);
+    const one = others === same ? null : leastBusyOf(others, request, busy);
     if (one !== null && (best === null || isBusier(best, one, busy))) best = one;
   }
   return best;
@@ -54,14 +54,14 @@ export function leastBusy(questions: Candidates, question: Asked): WorkerState |
 /** Compares only the first few candidates, which are the least recently asked. */
 function leastBusyOf(
   workers: Iterable<WorkerState>,
-  question: Asked,
+  request: Asked,
   busy: AtWork,
 ): WorkerState | null {
   let best: WorkerState | null = null;
-  let looks = coreLimits.questionCandidates;
-  const bytes = bytesFor(question);
+  let looks = coreLimits.pythonRequestCandidates;
+  const bytes = bytesFor(request);
   for (const worker of workers) {
-    if (question.failed.has(worker) || !hasRoom(worker, bytes, busy)) continue;
+    if (request.failed.has(worker) || !hasRoom(worker, bytes, busy)) continue;
     if (worker.status !== "init" && (best === null || isBusier(best, worker, busy))) best = worker;
     looks -= 1;
     if (looks === 0) break;
@@ -77,22 +77,22 @@ function isBusier(one: WorkerState, other: WorkerState, busy: AtWork): boolean {
 
 /** Returns an idle worker with the same Dask version as `doer`, or null. */
 export function idleBeside(
-  questions: Candidates,
-  question: Asked,
+  pythonRequests: Candidates,
+  request: Asked,
   doer: WorkerState,
 ): WorkerState | null {
-  const same = [...(questions.workers.get(doer.versions.dask ?? "") ?? [])];
+  const same = [...(pythonRequests.workers.get(doer.versions.dask ?? "") ?? [])];
   const idle = same.filter(({ processing }) => processing.size === 0);
-  return leastBusyOf(idle, question, atWork(questions));
+  return leastBusyOf(idle, request, atWork(pythonRequests));
 }
 
 /** Checks whether Python workers exist, but all have too low a memory limit for the question. */
-export function isTooLarge(questions: Candidates, question: Asked): boolean {
-  const bytes = bytesFor(question);
-  for (const workers of questions.workers.values()) {
+export function isTooLarge(pythonRequests: Candidates, request: Asked): boolean {
+  const bytes = bytesFor(request);
+  for (const workers of pythonRequests.workers.values()) {
     for (const worker of workers) if (couldTake(worker, bytes)) return false;
   }
-  return questions.workers.size > 0;
+  return pythonRequests.workers.size > 0;
 }
 
 export const bytesFor = ({ task, isWhole }: Asked): number =>
@@ -110,7 +110,7 @@ export function graphBytes({ expr_ser }: UpdateGraph, isWhole = false): number {
 /** Checks whether a worker has enough free memory now. Small graphs always fit. */
 function hasRoom(worker: WorkerState, bytes: number, busy: AtWork): boolean {
   if (bytes <= coreLimits.smallGraphBytes) return true;
-  const atHand = (busy.get(worker) ?? []).reduce((sum, question) => sum + bytesFor(question), 0);
+  const atHand = (busy.get(worker) ?? []).reduce((sum, request) => sum + bytesFor(request), 0);
   return roomOf(worker) - processMemory(worker).process >= taken(bytes + atHand);
 }
 
@@ -118,12 +118,11 @@ function hasRoom(worker: WorkerState, bytes: number, busy: AtWork): boolean {
 const couldTake = (worker: WorkerState, bytes: number): boolean =>
   bytes <= coreLimits.smallGraphBytes || roomOf(worker) >= taken(bytes);
 
-export const isLarge = (question: Asked): boolean =>
-  bytesFor(question) > coreLimits.smallGraphBytes;
+export const isLarge = (request: Asked): boolean => bytesFor(request) > coreLimits.smallGraphBytes;
 
-const taken = (bytes: number): number => bytes * coreLimits.unfoldedBytesPerByte;
+const taken = (bytes: number): number => bytes * coreLimits.materializeMemoryFactor;
 
 function roomOf({ memoryLimitBytes }: WorkerState): number {
   if (memoryLimitBytes === null || memoryLimitBytes === 0) return Number.POSITIVE_INFINITY;
-  return memoryLimitBytes * coreLimits.unfoldMemoryShare;
+  return memoryLimitBytes * coreLimits.materializeMemoryShare;
 }

@@ -23,11 +23,11 @@ import { runTransitions } from "../../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../../engine/turn.js";
 import type { Annotations, Unfolded, UnfoldFailure, UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import type { QuestionTask } from "../../outbox.js";
+import type { PythonWork } from "../../outbox.js";
 import { graphBytes } from "./python-candidates.js";
-import { abandonQuestion, beginQuestion, type Questions } from "./python-work.js";
+import { abandonPythonRequest, beginPythonRequest, type PythonRequests } from "./python-work.js";
 
-type Turn = TurnWith<{ questions: Questions }>;
+type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
 
 /** Applies a Dask graph if it is already materialized. Otherwise sends it to Python, and waits. */
 export function receivePythonGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
@@ -37,8 +37,14 @@ export function receivePythonGraph(turn: Turn, client: ClientState, message: Upd
   }
   const { id, dask } = client;
   const behind = graphsBehind(client, message);
-  const questionId = beginQuestion(turn, { type: "unfold", client: id, message, behind, dask });
-  client.pending.unshift({ type: "blocked", by: questionId });
+  const pythonRequestId = beginPythonRequest(turn, {
+    type: "unfold",
+    client: id,
+    message,
+    behind,
+    dask,
+  });
+  client.pending.unshift({ type: "blocked", by: pythonRequestId });
 }
 
 /** Collects queued graphs to batch with `first`, since a round trip costs more than a small graph. */
@@ -58,19 +64,19 @@ function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph
 
 /** Cancels the materialization that a removed client was waiting for. */
 export function abandonUnfolding(turn: Turn, { pending: [head] }: ClientState): void {
-  if (head?.type === "blocked") abandonQuestion(turn, head.by);
+  if (head?.type === "blocked") abandonPythonRequest(turn, head.by);
 }
 
 /** Applies a materialized graph or reports its error, and unblocks the client's queue. */
 export function materialized(
   turn: Turn,
-  questionId: number,
-  { client: id, message, behind }: Extract<QuestionTask, { type: "unfold" }>,
+  pythonRequestId: number,
+  { client: id, message, behind }: Extract<PythonWork, { type: "unfold" }>,
   [graph, ...further]: readonly [Unfolded, ...Unfolded[]],
 ): void {
   const client = turn.state.clients.get(id);
   const head = client?.pending[0];
-  if (client === undefined || head?.type !== "blocked" || head.by !== questionId) return;
+  if (client === undefined || head?.type !== "blocked" || head.by !== pythonRequestId) return;
   client.pending.shift();
   stimulate(turn, "update-graph");
   applyPythonGraph(turn, client, message, graph);
@@ -184,7 +190,7 @@ function refusePythonGraph(
 }
 
 /** The options that accompany a graph in its message. */
-type Wishes = Pick<UpdateGraph, "actors" | "submitting_task" | "user_priority">;
+type GraphOptions = Pick<UpdateGraph, "actors" | "submitting_task" | "user_priority">;
 
 /** The scheduling settings derived from a task's annotations. */
 interface Demands {
@@ -209,7 +215,7 @@ const none: Demands = {
 export function planPythonGraph(
   graph: UnfoldedGraph,
   isDesired: Uint8Array,
-  { actors, submitting_task, user_priority }: Wishes,
+  { actors, submitting_task, user_priority }: GraphOptions,
 ): GraphPlan {
   const { keys, annotations: sets, annotationOf, producers, javascript } = graph;
   const demands: Demands[] = [];

@@ -66,23 +66,23 @@ class World {
 const MiB = 2 ** 20;
 const answered = (dask: string | null, problem: string | null = null) =>
   ({ type: "helper-answered", dask, problem }) as const;
-const asked = (out: Outbox) => out.questions.map(({ at }) => at);
+const asked = (out: Outbox) => out.pythonRequests.map(({ at }) => at);
 
 it("asks the helper first if it is preferred", () => {
   const world = new World({ helper: "python3", isHelperFirst: true });
-  expect(world.state.questions.helper?.isAsked).toBe(true);
+  expect(world.state.pythonRequests.helper?.hasPendingRequest).toBe(true);
   world.worker(2, "2026.8.0");
   expect(asked(world.submit())).toEqual([]);
   expect(hasWork(world.state)).toBe(true);
   expect(idleSince(world.state)).toBeNull();
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
-  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   expect(out.asksHelper).toBe(true);
   for (const _ of [1, 2]) {
     expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
-    world.step({ type: "question-failed", questionId: 1, message: "it died" });
+    world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   }
-  expect(world.state.questions.open.get(1)?.doer).toMatchObject({ name: "w2" });
+  expect(world.state.pythonRequests.open.get(1)?.doer).toMatchObject({ name: "w2" });
 });
 
 it("asks a worker where there is one, of the same release if possible", () => {
@@ -90,7 +90,7 @@ it("asks a worker where there is one, of the same release if possible", () => {
   world.worker(2, "2026.1.0");
   world.worker(3, "2026.8.0");
   expect(asked(world.submit())).toEqual(["tcp://10.0.0.3:1"]);
-  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   expect(asked(out)).toEqual(["tcp://10.0.0.2:1"]);
 });
 
@@ -99,7 +99,7 @@ it("uses the helper instead of risking a second worker", () => {
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
   world.submit();
-  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   expect([out.asksHelper, asked(out)]).toEqual([true, []]);
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
 });
@@ -112,7 +112,7 @@ it.each([
   const world = new World({ helper: null, isHelperFirst: false }, allowed);
   for (let link = 2; link < 15; link++) world.worker(link, "2026.8.0");
   const tried = new Set(asked(world.submit()));
-  const die = () => world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  const die = () => world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   for (let i = 1; i < cost; i++) for (const at of asked(die())) tried.add(at);
   expect(tried.size).toBe(cost);
   const out = die();
@@ -125,7 +125,7 @@ it("gives up on a large graph after it crashes a worker", () => {
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
   world.submit(4 * MiB);
-  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   expect(asked(out)).toEqual([]);
   expect(out.log.at(-1)?.text).toContain("not retried on workers");
 });
@@ -135,18 +135,18 @@ it("asks only workers with enough memory, counting large buffers if needed", () 
   world.worker(2, "2026.8.0", 500 * MiB);
   world.worker(3, "2026.8.0", 5_000 * MiB);
   expect(asked(world.submit(4_000, 100 * MiB))).toEqual(["tcp://10.0.0.2:1"]);
-  const whole = world.step({ type: "question-lacks", questionId: 1 });
-  expect(whole.questions).toMatchObject([{ at: "tcp://10.0.0.3:1", isWhole: true }]);
+  const whole = world.step({ type: "question-lacks", pythonRequestId: 1 });
+  expect(whole.pythonRequests).toMatchObject([{ at: "tcp://10.0.0.3:1", isWhole: true }]);
   const other = new World({ helper: null, isHelperFirst: false });
   other.worker(2, "2026.8.0", 500 * MiB);
-  const [told] = other.submit(100 * MiB).links.get(1) ?? [];
-  expect(told).toMatchObject({ op: "task-erred", key: "x" });
+  const [reported] = other.submit(100 * MiB).links.get(1) ?? [];
+  expect(reported).toMatchObject({ op: "task-erred", key: "x" });
 });
 
 it("waits for a worker while the helper is unusable", () => {
   const world = new World({ helper: "python3", isHelperFirst: false });
   expect(world.submit().asksHelper).toBe(true);
-  expect(world.step(answered(null, "no such command")).questions).toEqual([]);
+  expect(world.step(answered(null, "no such command")).pythonRequests).toEqual([]);
   world.nowMs += coreLimits.helperRetryMs;
   expect(world.step().asksHelper).toBe(true);
   expect(asked(world.step(answered("2024.1.0")))).toEqual([]);
@@ -155,16 +155,16 @@ it("waits for a worker while the helper is unusable", () => {
 
 it("rejects a graph at once without Python, or later if no process can help", () => {
   const without = new World(null);
-  const [told] = without.submit().links.get(1) ?? [];
-  expect(told).toMatchObject({ op: "task-erred", key: "x" });
+  const [reported] = without.submit().links.get(1) ?? [];
+  expect(reported).toMatchObject({ op: "task-erred", key: "x" });
   const alone = new World({ helper: "python3", isHelperFirst: false });
   alone.submit();
   alone.step(answered(null, "no such command"));
-  alone.nowMs += coreLimits.questionWaitMs;
+  alone.nowMs += coreLimits.pythonRequestWaitMs;
   expect(alone.step().asksHelper).toBe(true);
   const out = alone.step(answered(null, "no such command"));
   expect(out.links.get(1)?.[0]).toMatchObject({ op: "task-erred", key: "x" });
-  expect(alone.state.questions.open.size).toBe(0);
+  expect(alone.state.pythonRequests.open.size).toBe(0);
 });
 
 it("cancels materialization when the client leaves", () => {
@@ -185,14 +185,14 @@ function withGraphs(...sizes: number[]) {
   return world;
 }
 
-const sent = ({ questions }: Outbox) =>
-  questions
+const sent = ({ pythonRequests }: Outbox) =>
+  pythonRequests
     .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.behind] : []))
     .map(({ expr_ser }) => expr_ser?.frames[0]?.length);
 
-const refused = (questionId: number, ...errors: string[]) => {
+const refused = (pythonRequestId: number, ...errors: string[]) => {
   const [graph = { error: "no" }, ...behind] = errors.map((error) => ({ error }));
-  return { type: "materialized", questionId, graph, behind } as const;
+  return { type: "materialized", pythonRequestId, graph, behind } as const;
 };
 
 it("materializes queued small graphs in a batch, and resends those left over", () => {
@@ -201,15 +201,15 @@ it("materializes queued small graphs in a batch, and resends those left over", (
   const out = world.step(refused(2, "second", "third"));
   expect(JSON.stringify(out.log)).toMatch(/second.*third/);
   expect(sent(out)).toEqual([4, 5]);
-  expect(sent(world.step({ type: "question-lacks", questionId: 3 }))).toEqual([4]);
+  expect(sent(world.step({ type: "question-lacks", pythonRequestId: 3 }))).toEqual([4]);
 });
 
 it("sends graphs individually after their batch has caused a crash", () => {
   const world = withGraphs(1, 2, 3, 4);
   world.step(refused(1));
-  expect(sent(world.step({ type: "question-failed", questionId: 2, message: "died" }))).toEqual([
-    2,
-  ]);
+  expect(
+    sent(world.step({ type: "question-failed", pythonRequestId: 2, message: "died" })),
+  ).toEqual([2]);
   expect(sent(world.step(refused(2)))).toEqual([3]);
 });
 
@@ -221,7 +221,7 @@ it("leaves a graph to a silent worker that has no task", () => {
 
 const lacksCode = {
   type: "materialized",
-  questionId: 1,
+  pythonRequestId: 1,
   graph: { error: "No module named 'study'", exception: new Uint8Array(1), lacksCode: true },
 } as const;
 
@@ -238,7 +238,7 @@ it("lets one worker try a graph whose code the helper lacks", () => {
   expect(asked(world.submit())).toEqual([null]);
   expect(asked(world.step(lacksCode))).toEqual(["tcp://10.0.0.2:1"]);
   expect(asked(world.step(lacksCode))).toEqual([]);
-  expect(world.state.questions.open.size).toBe(0);
+  expect(world.state.pythonRequests.open.size).toBe(0);
 });
 
 it("asks for a worker if the helper lacks a graph's code, and waits for a limited time", () => {
@@ -247,7 +247,7 @@ it("asks for a worker if the helper lacks a graph's code, and waits for a limite
   expect(adaptiveTarget(world.state)).toBe(0);
   expect(asked(world.step(lacksCode))).toEqual([]);
   expect(adaptiveTarget(world.state)).toBe(1);
-  world.nowMs += coreLimits.questionWaitMs;
+  world.nowMs += coreLimits.pythonRequestWaitMs;
   expect(JSON.stringify(world.step().log)).toMatch(/no Python worker is connected.*'study'/);
   expect(adaptiveTarget(world.state)).toBe(0);
 });

@@ -10,7 +10,7 @@ import { log, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { heartbeatIntervalS } from "../../engine/workers.js";
 import type { FeatureEvent, Unfolded, UpdateGraph } from "../../events.js";
 import { coreLimits, type PythonSettings } from "../../limits.js";
-import type { QuestionTask } from "../../outbox.js";
+import type { PythonWork } from "../../outbox.js";
 import {
   type Asked,
   bytesFor,
@@ -21,9 +21,9 @@ import {
   leastBusy,
 } from "./python-candidates.js";
 
-type Turn = TurnWith<{ questions: Questions }>;
+type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
 
-interface Question extends Asked {
+interface PythonRequest extends Asked {
   readonly id: number;
   /** When the question was last assigned. */
   askedMs: number;
@@ -48,7 +48,7 @@ class Helper {
   /** The helper's Dask version, or null if unknown. */
   dask: string | null = null;
   /** True while a request for the helper's Dask version is pending. */
-  isAsked = false;
+  hasPendingRequest = false;
   /** The error from the last version request, if it failed. */
   problem: string | null = null;
   /** The earliest time to retry the version request. */
@@ -60,13 +60,13 @@ class Helper {
   }
 }
 
-export class Questions {
+export class PythonRequests {
   next = 0;
-  open: Map<number, Question> = new Map();
+  open: Map<number, PythonRequest> = new Map();
   /** The unassigned questions. */
-  waiting: Set<Question> = new Set();
+  waiting: Set<PythonRequest> = new Set();
   /** When to next try to assign the waiting questions, unless workers change first. */
-  nextLookMs = 0;
+  nextAssignMs = 0;
   /** When to next check for unresponsive workers with an assigned question. */
   nextListenMs = 0;
   /** Null if no helper is configured. */
@@ -92,16 +92,16 @@ export class Questions {
 /** A question that could not be answered, with the error to report. */
 interface GivenUp {
   readonly id: number;
-  readonly task: QuestionTask;
+  readonly task: PythonWork;
   readonly error: string;
 }
 
 /** Creates a question, tries to assign it, and returns its id. */
-export function beginQuestion(turn: Turn, task: QuestionTask): number {
-  const { questions } = turn.state;
-  questions.next += 1;
-  const question: Question = {
-    id: questions.next,
+export function beginPythonRequest(turn: Turn, task: PythonWork): number {
+  const { pythonRequests } = turn.state;
+  pythonRequests.next += 1;
+  const request: PythonRequest = {
+    id: pythonRequests.next,
     task,
     isWhole: false,
     doer: null,
@@ -114,61 +114,64 @@ export function beginQuestion(turn: Turn, task: QuestionTask): number {
     lastError: "",
     giveUpAtMs: Number.POSITIVE_INFINITY,
   };
-  questions.open.set(question.id, question);
-  if (!assign(turn, question)) letWait(turn, question);
-  return question.id;
+  pythonRequests.open.set(request.id, request);
+  if (!assign(turn, request)) letWait(turn, request);
+  return request.id;
 }
 
 /** Closes a question and returns its task, or null if it was already closed. */
-export function endQuestion(turn: Turn, id: number): QuestionTask | null {
-  const { questions } = turn.state;
-  const question = questions.open.get(id);
-  if (question === undefined) return null;
-  questions.open.delete(id);
-  questions.waiting.delete(question);
-  question.doer = null;
-  return question.task;
+export function endPythonRequest(turn: Turn, id: number): PythonWork | null {
+  const { pythonRequests } = turn.state;
+  const request = pythonRequests.open.get(id);
+  if (request === undefined) return null;
+  pythonRequests.open.delete(id);
+  pythonRequests.waiting.delete(request);
+  request.doer = null;
+  return request.task;
 }
 
 /** Cancels a question whose answer is no longer needed. */
-export function abandonQuestion(turn: Turn, id: number): void {
-  if (endQuestion(turn, id) !== null) turn.out.abandoned.push(id);
+export function abandonPythonRequest(turn: Turn, id: number): void {
+  if (endPythonRequest(turn, id) !== null) turn.out.abandoned.push(id);
 }
 
 type Failed = Extract<FeatureEvent, { type: "question-failed" }>;
 
 /** Records a failed attempt, and tries another process. */
-export function questionFailed(turn: Turn, { questionId: id, message }: Failed): void {
-  const question = turn.state.questions.open.get(id);
-  if (question === undefined || question.doer === null) return;
-  const { doer, task } = question;
-  question.doer = null;
-  question.failedAtMs = turn.nowMs;
-  question.lastError = message;
+export function pythonRequestFailed(turn: Turn, { pythonRequestId: id, message }: Failed): void {
+  const request = turn.state.pythonRequests.open.get(id);
+  if (request === undefined || request.doer === null) return;
+  const { doer, task } = request;
+  request.doer = null;
+  request.failedAtMs = turn.nowMs;
+  request.lastError = message;
   // Any graph in the batch may have crashed Python. Stop batching them, so that such a graph cannot make
   // the graphs queued before it fail too.
-  for (const other of goAlone(question)) other.isSuspicious = true;
+  for (const other of goAlone(request)) other.isSuspicious = true;
   if (doer === helper) {
-    question.helperFailures += 1;
+    request.helperFailures += 1;
     // The helper has died, so check again whether it can start.
-    forgetHelper(turn.state.questions.helper);
-  } else question.failed.add(doer);
-  const name = doer === helper ? turn.state.questions.helper?.name : doer.address;
+    forgetHelper(turn.state.pythonRequests.helper);
+  } else request.failed.add(doer);
+  const name = doer === helper ? turn.state.pythonRequests.helper?.name : doer.address;
   const what = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
   const text = `${name} could not ${what}: ${message}`;
   const client = task.type === "unfold" ? { client: task.client } : {};
   log(turn, { level: "warn", event: `${task.type}-failed`, text, ...client });
-  if (!assign(turn, question)) letWait(turn, question);
+  if (!assign(turn, request)) letWait(turn, request);
 }
 
 /** Retries a question with the graph's large buffers, which Python turned out to need. */
-export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "questionId">): void {
-  const question = turn.state.questions.open.get(id);
-  if (question === undefined || question.doer === null) return;
-  question.doer = null;
-  question.isWhole = true;
-  goAlone(question);
-  if (!assign(turn, question)) letWait(turn, question);
+export function retryWithBuffers(
+  turn: Turn,
+  { pythonRequestId: id }: Pick<Failed, "pythonRequestId">,
+): void {
+  const request = turn.state.pythonRequests.open.get(id);
+  if (request === undefined || request.doer === null) return;
+  request.doer = null;
+  request.isWhole = true;
+  goAlone(request);
+  if (!assign(turn, request)) letWait(turn, request);
 }
 
 /**
@@ -176,19 +179,19 @@ export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "ques
  * reloaded, or a folder that was added to their path. Returns false if the outcome is final.
  */
 export function retryOnWorker(turn: Turn, id: number, outcome: Unfolded): boolean {
-  const question = turn.state.questions.open.get(id);
-  if (question?.doer !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
-  question.doer = null;
-  question.helperLacks = outcome.error;
-  if (!assign(turn, question)) letWait(turn, question);
+  const request = turn.state.pythonRequests.open.get(id);
+  if (request?.doer !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
+  request.doer = null;
+  request.helperLacks = outcome.error;
+  if (!assign(turn, request)) letWait(turn, request);
   return true;
 }
 
 /** Removes the batched graphs from a question, and returns them. */
-function goAlone(question: Question): readonly UpdateGraph[] {
-  const { task } = question;
+function goAlone(request: PythonRequest): readonly UpdateGraph[] {
+  const { task } = request;
   if (task.type !== "unfold") return [];
-  question.task = { ...task, behind: [] };
+  request.task = { ...task, behind: [] };
   return task.behind;
 }
 
@@ -197,175 +200,177 @@ export function helperAnswered(
   turn: Turn,
   { dask, problem }: { dask: string | null; problem: string | null },
 ): void {
-  const { questions } = turn.state;
-  if (questions.helper === null) return;
+  const { pythonRequests } = turn.state;
+  if (pythonRequests.helper === null) return;
   const askAtMs = problem === null ? 0 : turn.nowMs + coreLimits.helperRetryMs;
-  Object.assign(questions.helper, { dask, problem, askAtMs, isAsked: false });
-  questions.nextLookMs = 0;
+  Object.assign(pythonRequests.helper, { dask, problem, askAtMs, hasPendingRequest: false });
+  pythonRequests.nextAssignMs = 0;
 }
 
 /** Assigns waiting questions after a change or deadline. Returns those that were given up. */
-export function tendQuestions(turn: Turn): GivenUp[] {
-  const { questions } = turn.state;
-  const known = questions.helper;
+export function updatePythonRequests(turn: Turn): GivenUp[] {
+  const { pythonRequests } = turn.state;
+  const known = pythonRequests.helper;
   // Start a preferred helper in advance, because that takes about a second.
   if (known?.isFirst === true && known.dask === null && known.problem === null) askHelper(turn);
-  if (questions.open.size > questions.waiting.size) relieveSilent(turn);
-  if (questions.waiting.size === 0) return [];
-  if (questions.nextLookMs > turn.nowMs && !turn.workersChanged) {
-    wakeBy(turn, questions.nextLookMs);
+  if (pythonRequests.open.size > pythonRequests.waiting.size) relieveSilent(turn);
+  if (pythonRequests.waiting.size === 0) return [];
+  if (pythonRequests.nextAssignMs > turn.nowMs && !turn.workersChanged) {
+    wakeBy(turn, pythonRequests.nextAssignMs);
     return [];
   }
-  questions.nextLookMs = Number.POSITIVE_INFINITY;
+  pythonRequests.nextAssignMs = Number.POSITIVE_INFINITY;
   const givenUp: GivenUp[] = [];
-  for (const question of questions.waiting) {
-    if (assign(turn, question)) {
-      questions.waiting.delete(question);
+  for (const request of pythonRequests.waiting) {
+    if (assign(turn, request)) {
+      pythonRequests.waiting.delete(request);
       continue;
     }
-    const untilMs = waitsUntil(turn, question);
+    const untilMs = waitsUntil(turn, request);
     if (untilMs > turn.nowMs) {
-      questions.nextLookMs = Math.min(questions.nextLookMs, untilMs);
+      pythonRequests.nextAssignMs = Math.min(pythonRequests.nextAssignMs, untilMs);
       continue;
     }
-    endQuestion(turn, question.id);
-    givenUp.push({ id: question.id, task: question.task, error: whyNot(turn, question) });
+    endPythonRequest(turn, request.id);
+    givenUp.push({ id: request.id, task: request.task, error: whyNot(turn, request) });
   }
-  wakeBy(turn, questions.nextLookMs);
+  wakeBy(turn, pythonRequests.nextAssignMs);
   return givenUp;
 }
 
 /** Reassigns the questions of unresponsive workers. A task that holds the GIL can block one for hours. */
 function relieveSilent(turn: Turn): void {
-  const { questions } = turn.state;
-  if (turn.nowMs >= questions.nextListenMs) {
-    questions.nextListenMs = turn.nowMs + heartbeatMs(turn);
-    for (const question of questions.open.values()) relieve(turn, question);
+  const { pythonRequests } = turn.state;
+  if (turn.nowMs >= pythonRequests.nextListenMs) {
+    pythonRequests.nextListenMs = turn.nowMs + heartbeatMs(turn);
+    for (const request of pythonRequests.open.values()) relieve(turn, request);
   }
-  wakeBy(turn, questions.nextListenMs);
+  wakeBy(turn, pythonRequests.nextListenMs);
 }
 
-function relieve(turn: Turn, question: Question): void {
-  const { doer, askedMs, moves } = question;
+function relieve(turn: Turn, request: PythonRequest): void {
+  const { doer, askedMs, moves } = request;
   // A worker without tasks is busy with the question itself, so moving the question would not help.
   if (doer === null || doer === helper || doer.processing.size === 0) return;
   const heartbeats = (turn.nowMs - Math.max(askedMs, doer.lastSeenMs)) / heartbeatMs(turn);
-  if (heartbeats < coreLimits.questionHeartbeats || moves >= coreLimits.questionMoves) return;
-  const idle = idleBeside(turn.state.questions, question, doer);
+  if (heartbeats < coreLimits.pythonRequestHeartbeats || moves >= coreLimits.pythonRequestMoves)
+    return;
+  const idle = idleBeside(turn.state.pythonRequests, request, doer);
   if (idle === null) return;
-  question.moves += 1;
-  turn.out.abandoned.push(question.id);
-  hand(turn, question, idle);
+  request.moves += 1;
+  turn.out.abandoned.push(request.id);
+  hand(turn, request, idle);
 }
 
 const heartbeatMs = ({ state }: Turn): number => heartbeatIntervalS(state.workers.size) * 1000;
 
-export function joinQuestions({ state, nowMs }: Turn, worker: WorkerState): void {
+export function addPythonCandidate({ state, nowMs }: Turn, worker: WorkerState): void {
   if (!runsPython(worker)) return;
-  state.questions.joinedMs.set(worker, nowMs);
-  state.questions.lastJoinedMs = nowMs;
+  state.pythonRequests.joinedMs.set(worker, nowMs);
+  state.pythonRequests.lastJoinedMs = nowMs;
   const release = worker.versions.dask ?? "";
-  getOrInsert(state.questions.workers, release, () => new Set()).add(worker);
+  getOrInsert(state.pythonRequests.workers, release, () => new Set()).add(worker);
 }
 
 /** Removes a worker from the candidates. Its open questions fail separately, with `question-failed` events. */
-export function leaveQuestions({ state }: Turn, worker: WorkerState): void {
-  state.questions.joinedMs.delete(worker);
+export function removePythonCandidate({ state }: Turn, worker: WorkerState): void {
+  state.pythonRequests.joinedMs.delete(worker);
   const release = worker.versions.dask ?? "";
-  const known = state.questions.workers.get(release);
-  if (known?.delete(worker) && known.size === 0) state.questions.workers.delete(release);
+  const known = state.pythonRequests.workers.get(release);
+  if (known?.delete(worker) && known.size === 0) state.pythonRequests.workers.delete(release);
 }
 
 const runsPython = ({ lang, acme }: WorkerState): boolean => lang === "py" && acme === 0;
 
-function letWait(turn: Turn, question: Question): void {
-  const { questions } = turn.state;
-  questions.waiting.add(question);
-  questions.nextLookMs = 0;
+function letWait(turn: Turn, request: PythonRequest): void {
+  const { pythonRequests } = turn.state;
+  pythonRequests.waiting.add(request);
+  pythonRequests.nextAssignMs = 0;
   wakeBy(turn, turn.nowMs);
 }
 
 /** Returns the time until which an unassigned question should keep waiting. */
-function waitsUntil(turn: Turn, question: Question): number {
-  const known = turn.state.questions.helper;
-  if (question.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
-  if (known?.isAsked && mayHelp(question)) return Number.POSITIVE_INFINITY;
-  if (failuresOf(question) > 0) return waitsAfterFailure(turn, question);
-  if (isTooLarge(turn.state.questions, question)) return turn.nowMs;
-  if (question.giveUpAtMs === Number.POSITIVE_INFINITY) {
-    question.giveUpAtMs = turn.nowMs + coreLimits.questionWaitMs;
-    const text = `a Python client's graph is waiting. ${whyNot(turn, question)}`;
+function waitsUntil(turn: Turn, request: PythonRequest): number {
+  const known = turn.state.pythonRequests.helper;
+  if (request.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
+  if (known?.hasPendingRequest && mayHelp(request)) return Number.POSITIVE_INFINITY;
+  if (failuresOf(request) > 0) return waitsAfterFailure(turn, request);
+  if (isTooLarge(turn.state.pythonRequests, request)) return turn.nowMs;
+  if (request.giveUpAtMs === Number.POSITIVE_INFINITY) {
+    request.giveUpAtMs = turn.nowMs + coreLimits.pythonRequestWaitMs;
+    const text = `a Python client's graph is waiting. ${whyNot(turn, request)}`;
     log(turn, { level: "warn", event: "unfold-waits", text });
   }
   // Check earlier if the helper is due to be retried before the deadline.
   const isHopeful = known !== null && known.problem !== null && known.askAtMs > turn.nowMs;
-  return isHopeful ? Math.min(known.askAtMs, question.giveUpAtMs) : question.giveUpAtMs;
+  return isHopeful ? Math.min(known.askAtMs, request.giveUpAtMs) : request.giveUpAtMs;
 }
 
 /**
  * Returns how long a failed question keeps waiting. If a worker that failed it has crashed, there is time
  * for that worker to restart. Otherwise the wait is short, in case a crash has not been noticed yet.
  */
-function waitsAfterFailure(turn: Turn, question: Question): number {
-  const { failed, failedAtMs } = question;
-  if (failed.size === 0 || isTooRisky(turn, question)) return turn.nowMs;
-  for (const { link } of failed) if (link < 0) return failedAtMs + coreLimits.questionWaitMs;
-  return failedAtMs + coreLimits.questionGraceMs;
+function waitsAfterFailure(turn: Turn, request: PythonRequest): number {
+  const { failed, failedAtMs } = request;
+  if (failed.size === 0 || isTooRisky(turn, request)) return turn.nowMs;
+  for (const { link } of failed) if (link < 0) return failedAtMs + coreLimits.pythonRequestWaitMs;
+  return failedAtMs + coreLimits.pythonRequestGraceMs;
 }
 
-const failuresOf = ({ failed, helperFailures }: Question): number => failed.size + helperFailures;
+const failuresOf = ({ failed, helperFailures }: PythonRequest): number =>
+  failed.size + helperFailures;
 
-const mayHelp = ({ task, helperFailures, helperLacks }: Question): boolean =>
+const mayHelp = ({ task, helperFailures, helperLacks }: PythonRequest): boolean =>
   task.type === "unfold" && helperLacks === null && helperFailures < coreLimits.helperAttempts;
 
 /** Assigns a question to the best available process. Returns false if there is none at present. */
-function assign(turn: Turn, question: Question): boolean {
-  const { questions, settings } = turn.state;
+function assign(turn: Turn, request: PythonRequest): boolean {
+  const { pythonRequests, settings } = turn.state;
   if (settings.python === null) return false;
   // After a worker has failed, prefer the helper, which loses no results if it crashes too.
-  const first = questions.helper?.isFirst === true || question.failed.size > 0;
-  if (first && helps(turn, question)) return hand(turn, question, helper);
+  const first = pythonRequests.helper?.isFirst === true || request.failed.size > 0;
+  if (first && helps(turn, request)) return hand(turn, request, helper);
   // Wait for a preferred helper that is still starting.
-  if (first && questions.helper?.isAsked && mayHelp(question)) return false;
-  const worker = isTooRisky(turn, question) ? null : leastBusy(questions, question);
-  if (worker !== null) return hand(turn, question, worker);
-  return !first && helps(turn, question) && hand(turn, question, helper);
+  if (first && pythonRequests.helper?.hasPendingRequest && mayHelp(request)) return false;
+  const worker = isTooRisky(turn, request) ? null : leastBusy(pythonRequests, request);
+  if (worker !== null) return hand(turn, request, worker);
+  return !first && helps(turn, request) && hand(turn, request, helper);
 }
 
-function hand(turn: Turn, question: Question, doer: WorkerState | typeof helper): true {
-  question.doer = doer;
-  question.askedMs = turn.nowMs;
+function hand(turn: Turn, request: PythonRequest, doer: WorkerState | typeof helper): true {
+  request.doer = doer;
+  request.askedMs = turn.nowMs;
   wakeBy(turn, turn.nowMs + heartbeatMs(turn));
   if (doer !== helper) {
-    const same = turn.state.questions.workers.get(doer.versions.dask ?? "");
+    const same = turn.state.pythonRequests.workers.get(doer.versions.dask ?? "");
     same?.delete(doer);
     same?.add(doer);
   }
   const at = doer === helper ? null : doer.address;
-  turn.out.questions.push({
-    questionId: question.id,
+  turn.out.pythonRequests.push({
+    pythonRequestId: request.id,
     at,
-    task: question.task,
-    isWhole: question.isWhole,
+    task: request.task,
+    isWhole: request.isWhole,
   });
   return true;
 }
 
 /** Checks whether the helper can take a question. Requests its Dask version if that is unknown. */
-function helps(turn: Turn, question: Question): boolean {
-  const known = turn.state.questions.helper;
-  if (known === null || question.task.type !== "unfold" || !mayHelp(question)) return false;
+function helps(turn: Turn, request: PythonRequest): boolean {
+  const known = turn.state.pythonRequests.helper;
+  if (known === null || request.task.type !== "unfold" || !mayHelp(request)) return false;
   if (known.dask === null) {
     askHelper(turn);
     return false;
   }
-  return question.task.dask === null || question.task.dask === known.dask;
+  return request.task.dask === null || request.task.dask === known.dask;
 }
 
 function askHelper(turn: Turn): void {
-  const known = turn.state.questions.helper;
-  if (known === null || known.isAsked || known.askAtMs > turn.nowMs) return;
-  known.isAsked = true;
+  const known = turn.state.pythonRequests.helper;
+  if (known === null || known.hasPendingRequest || known.askAtMs > turn.nowMs) return;
+  known.hasPendingRequest = true;
   known.problem = null;
   turn.out.asksHelper = true;
 }
@@ -374,36 +379,36 @@ function forgetHelper(known: Helper | null): void {
   if (known !== null) Object.assign(known, { dask: null, problem: null, askAtMs: 0 });
 }
 
-function whyNot({ state }: Turn, question: Question): string {
-  const { task, lastError } = question;
-  const failures = failuresOf(question);
+function whyNot({ state }: Turn, request: PythonRequest): string {
+  const { task, lastError } = request;
+  const failures = failuresOf(request);
   if (task.type === "lay-out") {
     return failures === 0 ? "no Python worker is connected" : lastError;
   }
   if (state.settings.python === null) {
     return "this scheduler was started without Python, which graphs of Python clients need";
   }
-  if (failures === 0 && question.helperLacks !== null) {
-    const why = state.questions.workers.size > 0 ? "has enough memory for it" : "is connected";
+  if (failures === 0 && request.helperLacks !== null) {
+    const why = state.pythonRequests.workers.size > 0 ? "has enough memory for it" : "is connected";
     return (
       `The scheduler's Python cannot load the code of this graph, and no Python worker ${why}. ` +
-      `Start such a worker, or make the modules importable before the cluster starts. ${question.helperLacks}`
+      `Start such a worker, or make the modules importable before the cluster starts. ${request.helperLacks}`
     );
   }
   const hint =
     "Scatter large data first (`client.scatter`), or start the scheduler with `--python " +
     "<executable>` of a Python that has the client's dask, which then materializes graphs";
-  if (failures === 0 && state.questions.workers.size > 0) {
-    const size = formatBytes(bytesFor(question), "short");
+  if (failures === 0 && state.pythonRequests.workers.size > 0) {
+    const size = formatBytes(bytesFor(request), "short");
     return `No Python worker has enough memory to materialize this graph of ${size}. ${hint}`;
   }
   if (failures > 0) {
-    const risk = isLarge(question)
+    const risk = isLarge(request)
       ? `. It is not retried on workers, since it may crash them. ${hint}`
       : "";
     return `The graph could not be materialized, tried ${failures} times. Last error: ${lastError}${risk}`;
   }
-  const known = state.questions.helper;
+  const known = state.pythonRequests.helper;
   const its =
     known === null
       ? ""
@@ -417,34 +422,32 @@ function whyNot({ state }: Turn, question: Question): string {
 }
 
 /** Checks whether so many workers have failed on a question that no more should be risked. */
-function isTooRisky({ state }: Turn, question: Question): boolean {
-  const allowed = Math.max(coreLimits.questionWorkers, state.settings.allowedFailures + 1);
-  return question.failed.size >= (isLarge(question) ? 1 : allowed);
+function isTooRisky({ state }: Turn, request: PythonRequest): boolean {
+  const allowed = Math.max(coreLimits.pythonRequestWorkers, state.settings.allowedFailures + 1);
+  return request.failed.size >= (isLarge(request) ? 1 : allowed);
 }
 
 /** @throws ProgramError if the questions are inconsistent with the workers or clients */
-export function validateQuestions({ questions, workers, clients }: Turn["state"]): void {
-  for (const question of questions.open.values()) {
-    const waits = questions.waiting.has(question);
-    assert(
-      waits === (question.doer === null),
-      `question ${question.id} waits, or somebody is at it`,
-    );
+export function validatePythonRequests({ pythonRequests, workers, clients }: Turn["state"]): void {
+  for (const request of pythonRequests.open.values()) {
+    const waits = pythonRequests.waiting.has(request);
+    assert(waits === (request.doer === null), `question ${request.id} waits, or somebody is at it`);
   }
-  for (const { id } of questions.waiting) assert(questions.open.has(id), "a lost question waits");
+  for (const { id } of pythonRequests.waiting)
+    assert(pythonRequests.open.has(id), "a lost question waits");
   let known = 0;
-  for (const one of questions.workers.values()) known += one.size;
+  for (const one of pythonRequests.workers.values()) known += one.size;
   for (const worker of workers.values()) {
     if (!runsPython(worker)) continue;
     known -= 1;
-    const same = questions.workers.get(worker.versions.dask ?? "");
+    const same = pythonRequests.workers.get(worker.versions.dask ?? "");
     assert(same?.has(worker) === true, `${worker.address} is not known to run Python`);
   }
   assert(known === 0, "workers that are gone are known to run Python");
   for (const { id, pending } of clients.values()) {
     for (const [place, one] of pending.entries()) {
       if (one.type !== "blocked") continue;
-      assert(place === 0 && questions.open.has(one.by), `${id} waits for nobody`);
+      assert(place === 0 && pythonRequests.open.has(one.by), `${id} waits for nobody`);
     }
   }
 }

@@ -17,9 +17,9 @@ import { type Turn as AnyTurn, log, reply, type TurnWith } from "../../engine/tu
 import { validWorkers } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import { beginQuestion, type Questions } from "./python-work.js";
+import { beginPythonRequest, type PythonRequests } from "./python-work.js";
 
-type Turn = TurnWith<{ shuffles: Shuffles; questions: Questions }>;
+type Turn = TurnWith<{ shuffles: Shuffles; pythonRequests: PythonRequests }>;
 
 /** One run of a shuffle. */
 export interface Shuffle {
@@ -155,7 +155,7 @@ function ask(turn: Turn, plan: ShufflePlan): void {
   }
   shuffles.runs += 1;
   plan.planId = shuffles.runs;
-  beginQuestion(turn, {
+  beginPythonRequest(turn, {
     type: "lay-out",
     plan: {
       planId: plan.planId,

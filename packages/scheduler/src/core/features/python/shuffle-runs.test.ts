@@ -33,18 +33,18 @@ function beat(state: ReturnType<typeof shuffling>, extensions: unknown): void {
   step(state, [event], state.nowMs, newOutbox());
 }
 
-const told = (read: unknown) =>
+const reported = (read: unknown) =>
   new Map([["shuffle", new Map([["s", new Map([["comm", new Map([["read", read]])]])]])]]);
 
 it("sums up what workers received", () => {
   const state = shuffling();
-  beat(state, told(4096));
+  beat(state, reported(4096));
   expect(status(state).shuffles).toEqual([{ id: "s", run: 1, workers: 1, receivedBytes: 4096 }]);
 });
 
 it("ignores malformed progress reports", () => {
   const state = shuffling();
-  for (const read of [-1, "many", null, Number.NaN]) beat(state, told(read));
+  for (const read of [-1, "many", null, Number.NaN]) beat(state, reported(read));
   for (const nonsense of [
     null,
     7,

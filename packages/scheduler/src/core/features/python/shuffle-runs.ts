@@ -94,10 +94,14 @@ export function reachBarrier(turn: Turn, requestId: RequestId, request: Barrier)
     failures: 0,
   };
   turn.state.parked.set(requestId, parked);
-  tell(turn, parked, [...shuffle.participants]);
+  notifyParticipants(turn, parked, [...shuffle.participants]);
 }
 
-function tell(turn: Turn, parked: ParkedBarrier, workers: readonly WorkerAddress[]): void {
+function notifyParticipants(
+  turn: Turn,
+  parked: ParkedBarrier,
+  workers: readonly WorkerAddress[],
+): void {
   const { shuffle, runId } = parked;
   const request = { op: "shuffle_inputs_done", shuffle_id: shuffle, run_id: runId };
   const timeoutMs = coreLimits.inputsDoneTimeoutMs;
@@ -147,7 +151,7 @@ function end(turn: Turn, parked: ParkedBarrier, why: string): void {
 }
 
 /** Retries the unreachable participants once the delay has passed. */
-export function tendBarrier(turn: Turn, parked: ParkedBarrier): void {
+export function updateBarrier(turn: Turn, parked: ParkedBarrier): void {
   if (parked.deadlineMs > turn.nowMs) {
     wakeBy(turn, parked.deadlineMs);
     return;
@@ -155,7 +159,7 @@ export function tendBarrier(turn: Turn, parked: ParkedBarrier): void {
   const { again } = parked;
   parked.again = [];
   parked.deadlineMs = Number.POSITIVE_INFINITY;
-  tell(turn, parked, again);
+  notifyParticipants(turn, parked, again);
 }
 
 /** Rejects the pending barrier requests of a run that has ended. */
@@ -261,9 +265,9 @@ function behindAlias({ dependencies }: Task): Task | null {
 export function noteProgress(turn: Turn, worker: WorkerState, { extensions }: Heartbeat): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0 || !(extensions instanceof Map)) return;
-  const said: unknown = extensions.get("shuffle");
-  if (!(said instanceof Map)) return;
-  for (const [id, data] of said) {
+  const shuffleState: unknown = extensions.get("shuffle");
+  if (!(shuffleState instanceof Map)) return;
+  for (const [id, data] of shuffleState) {
     const shuffle = active.get(id);
     if (shuffle === undefined || !(data instanceof Map)) continue;
     const comm: unknown = data.get("comm");

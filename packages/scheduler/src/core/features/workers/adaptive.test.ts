@@ -102,11 +102,11 @@ it("counts a map's unsent tasks once, up to the slots that it can use", () => {
 });
 
 it("drops a map's report when it is withdrawn or expires", () => {
-  const told = "remaining c1 inc-1a 400 400";
+  const reported = "remaining c1 inc-1a 400 400";
   const other = "remaining c1 inc-2b 90 90";
-  expect(adaptiveTarget(withMap(told, "remaining c1 inc-1a 0 0"))).toBe(4);
-  expect(adaptiveTarget(withMap(told, "time +5000"))).toBe(4);
-  expect(adaptiveTarget(withMap(told, other, "time +4000", told, "time +4000"))).toBe(40);
+  expect(adaptiveTarget(withMap(reported, "remaining c1 inc-1a 0 0"))).toBe(4);
+  expect(adaptiveTarget(withMap(reported, "time +5000"))).toBe(4);
+  expect(adaptiveTarget(withMap(reported, other, "time +4000", reported, "time +4000"))).toBe(40);
 });
 
 it("counts only tasks of the requested language, even within one prefix", () => {

@@ -13,7 +13,7 @@ import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { prefixDurationUs } from "../../policy/estimates.js";
-import type { Questions } from "../python/python-work.js";
+import type { PythonRequests } from "../python/python-work.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { isShuffling } from "../python/shuffle-runs.js";
 
@@ -26,7 +26,7 @@ export type Remaining = Map<
 type Workers = readonly WorkerState[];
 export type Remembered = { shuffles: Shuffles; remaining: Remaining };
 type State = EngineState & Remembered;
-type TargetState = State & { questions: Questions };
+type TargetState = State & { pythonRequests: PythonRequests };
 type Turn = TurnWith<Remembered>;
 type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
 
@@ -155,7 +155,8 @@ function wantedForWork(
     own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
   const wanted = Math.ceil((threads * slotsPerTask(own)) / Math.max(1, threadsEach));
   // A graph that waits to be materialized has no tasks yet, but needs a Python worker.
-  const isWaiting = waiting.tasks > 0 || (state.questions.waiting.size > 0 && agree("py", lang));
+  const isWaiting =
+    waiting.tasks > 0 || (state.pythonRequests.waiting.size > 0 && agree("py", lang));
   return isWaiting && workers.length === 0 ? Math.max(1, wanted) : wanted;
 }
 

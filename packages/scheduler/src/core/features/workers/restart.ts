@@ -20,9 +20,9 @@ import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { callFor, mayPark, type ParkedRestart, type Parking } from "../parked.js";
 import { abandonUnfolding } from "../python/python-graphs.js";
-import type { Questions } from "../python/python-work.js";
+import type { PythonRequests } from "../python/python-work.js";
 
-type Turn = TurnWith<Parking & { questions: Questions }>;
+type Turn = TurnWith<Parking & { pythonRequests: PythonRequests }>;
 type Restart = Extract<CoreRequest, { op: "restart" }>;
 type RestartWorkers = Extract<CoreRequest, { op: "restart_workers" }>;
 

@@ -25,7 +25,7 @@ export interface FileGroup {
 export const folderListing = (folder: string): string => `${folder}/*`;
 
 /** The recorded and current state of a run's files. */
-export interface FileFacts {
+export interface FileStates {
   readonly table: FileTable;
   readonly observations: Observations;
   /** The current version of each file. Undefined for a deleted file. */

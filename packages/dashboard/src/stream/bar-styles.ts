@@ -2,13 +2,13 @@
 // have a pattern, so that they are recognizable without colour.
 import { type BarKind, barKinds } from "@acme/protocol/dashboard";
 import { functionColours, toneColour } from "../shell/colours.js";
-import type { Looks } from "./raster.js";
+import type { BarStyles } from "./raster.js";
 
 /** The looks that do not belong to a function, in index order. */
 export const reserved = ["failed", "waiting", "transfer", "disk", "convert"] as const;
 export type Reserved = (typeof reserved)[number];
 
-const lookOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
+const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
   failed: "failed",
   waiting: "waiting",
   transfer: "transfer",
@@ -18,8 +18,8 @@ const lookOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
   deserialize: "convert",
 };
 
-export const reservedLook = (kind: BarKind): Reserved | null =>
-  kind === "compute" ? null : lookOfKind[kind];
+export const reservedStyle = (kind: BarKind): Reserved | null =>
+  kind === "compute" ? null : styleOfKind[kind];
 
 /** Each pattern selects one of two colours for a pixel of a repeating 8 × 8 tile. */
 const patterns: Readonly<Record<Reserved, (x: number, y: number) => boolean>> = {
@@ -34,7 +34,7 @@ const patterns: Readonly<Record<Reserved, (x: number, y: number) => boolean>> = 
 export const imageOf = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageData =>
   new ImageData(new Uint8ClampedArray(pixels.buffer), width);
 
-export function looksNow(): Looks {
+export function currentStyles(): BarStyles {
   const colours = functionColours();
   const count = colours.length + reserved.length;
   const tiles = new Uint32Array(64 * count);
@@ -54,8 +54,8 @@ export function looksNow(): Looks {
     functions: colours.length,
     tiles,
     ofKind: Int8Array.from(barKinds, (kind) => {
-      const look = reservedLook(kind);
-      return look === null ? -1 : colours.length + reserved.indexOf(look);
+      const style = reservedStyle(kind);
+      return style === null ? -1 : colours.length + reserved.indexOf(style);
     }),
     ofFunction: (place) => place % colours.length,
   };

@@ -3,7 +3,7 @@
 import { MapError } from "@acme/client";
 import { isAcmeError } from "@acme/protocol";
 
-export function errorFacts(error: unknown, signal: AbortSignal): object {
+export function errorFields(error: unknown, signal: AbortSignal): object {
   if (error === signal.reason) return { code: "INTERRUPTED", message: "it was interrupted" };
   const { code = "UNEXPECTED", message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
   if (!isAcmeError(error)) return { code, message: code === "UNEXPECTED" ? stack : message };

@@ -18,7 +18,7 @@ export interface FoldedGraph {
  * A request that starts unfolding (`frames`) or continues (`token`). For several graphs, `counts` has the
  * number of frames of each.
  */
-export type UnfoldQuestion =
+export type MaterializeRequest =
   | { readonly frames: readonly Uint8Array[]; readonly counts?: readonly number[] }
   | { readonly token: number };
 
@@ -28,14 +28,14 @@ export type UnfoldQuestion =
  * @param isWhole - whether to include large buffers, which is necessary if unpickling reads them. Otherwise
  *   Python receives only their sizes, and replies with the ranges that each task uses
  */
-export function unfoldQuestion(graph: FoldedGraph, isWhole: boolean): UnfoldQuestion {
+export function materializeRequest(graph: FoldedGraph, isWhole: boolean): MaterializeRequest {
   return { frames: framesOf(graph, isWhole) };
 }
 
 /**
  * Starts unfolding several graphs with one request.
  *
- * @param isWhole - as for {@link unfoldQuestion}
+ * @param isWhole - as for {@link materializeRequest}
  * @returns the first answer for each graph that Python processed, in order
  * @example
  * ```ts
@@ -46,7 +46,7 @@ export function unfoldQuestion(graph: FoldedGraph, isWhole: boolean): UnfoldQues
 export async function firstAnswers(
   graphs: readonly FoldedGraph[],
   isWhole: boolean,
-  ask: (question: UnfoldQuestion) => Promise<Uint8Array>,
+  ask: (request: MaterializeRequest) => Promise<Uint8Array>,
 ): Promise<Uint8Array[]> {
   const each = graphs.map((graph) => framesOf(graph, isWhole));
   const frames = each.flat();
@@ -88,18 +88,18 @@ function without(
 }
 
 /** Wraps a question in a `run` request for an unmodified Dask worker. Large frames are not copied. */
-export function unfoldRequest(question: UnfoldQuestion): RunFields<Pickled> {
-  const { bytes, buffers } = writePickle(ticketOf(question), { outOfBandBytes: smallFrameBytes });
+export function unfoldRequest(request: MaterializeRequest): RunFields<Pickled> {
+  const { bytes, buffers } = writePickle(ticketOf(request), { outOfBandBytes: smallFrameBytes });
   return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
 }
 
 /** As {@link unfoldRequest}, for programs that expect plain bytes: all frames are copied into them. */
-export const runFields = (question: UnfoldQuestion): RunFields =>
-  runRequest("aside", "acme_unfold", writePickle(new Map([["ticket", ticketOf(question)]])).bytes);
+export const runFields = (request: MaterializeRequest): RunFields =>
+  runRequest("aside", "acme_unfold", writePickle(new Map([["ticket", ticketOf(request)]])).bytes);
 
-function ticketOf(question: UnfoldQuestion): PickleNode {
-  const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
-  const frames = "frames" in question ? question.frames.map((one) => new PyBuffer(one)) : null;
+function ticketOf(request: MaterializeRequest): PickleNode {
+  const keywords = new Map(Object.entries(request) as [string, PickleNode][]);
+  const frames = "frames" in request ? request.frames.map((one) => new PyBuffer(one)) : null;
   keywords.set("frames", frames);
   // The Python class of the placeholders for large buffers that stay in the scheduler.
   keywords.set("Hollow", programFunction("hollow", "Hollow"));

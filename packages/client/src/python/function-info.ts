@@ -8,7 +8,7 @@ export type PythonTarget =
   | { readonly type: "source"; readonly source: PythonSource };
 
 /** The description behind a `PythonFunction`. */
-export interface PythonFacts {
+export interface PythonFunctionInfo {
   readonly target: PythonTarget;
   /** Keyword arguments of every call. */
   readonly keywords: Readonly<Record<string, unknown>>;
@@ -17,7 +17,7 @@ export interface PythonFacts {
 }
 
 /** Returns the source or import name that a worker needs to load the function. */
-export const namedIn = ({ target }: PythonFacts) => {
+export const namedIn = ({ target }: PythonFunctionInfo) => {
   if (target.type === "source") return target.source;
   return { module: target.module, name: target.name };
 };

@@ -2,9 +2,9 @@
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
 import { causeOfDeath } from "../core/run-jobs.js";
-import { type OutlookInput, waitOf } from "./outlook.js";
+import { type WaitReasonInput, waitOf } from "./wait-reason.js";
 
-const job = (facts: Partial<RunJob>): RunJob => ({
+const job = (input: Partial<RunJob>): RunJob => ({
   name: "1_0",
   cluster: "run",
   mayCoordinate: true,
@@ -15,17 +15,17 @@ const job = (facts: Partial<RunJob>): RunJob => ({
   submittedMs: 1_000,
   endMs: undefined,
   text: "PENDING (Priority)",
-  ...facts,
+  ...input,
 });
 
-const waitFor = (facts: Partial<OutlookInput>) =>
+const waitFor = (input: Partial<WaitReasonInput>) =>
   waitOf({
     jobs: [],
     hasCoordinator: false,
     obstacle: null,
     workedMs: undefined,
     nowMs: 0,
-    ...facts,
+    ...input,
   });
 
 it.each([

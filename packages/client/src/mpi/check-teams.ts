@@ -5,12 +5,12 @@ import { schedulerInfo } from "../inspection.js";
 import type { Session } from "../shell/session.js";
 
 /** The largest number of ranks checked so far, per client. */
-const looked = new WeakMap<Session, number>();
+const checkedRanks = new WeakMap<Session, number>();
 
 /** Checks that a large enough team exists. A client checks again only if its calls need more ranks than before. */
-export async function lookForTeams(session: Session, ranks: number | undefined): Promise<void> {
-  if (ranks === undefined || ranks <= (looked.get(session) ?? 0)) return;
-  looked.set(session, ranks);
+export async function checkTeams(session: Session, ranks: number | undefined): Promise<void> {
+  if (ranks === undefined || ranks <= (checkedRanks.get(session) ?? 0)) return;
+  checkedRanks.set(session, ranks);
   try {
     const workers = Object.values((await schedulerInfo(session)).workers);
     const sizes = workers.map(({ resources }) =>

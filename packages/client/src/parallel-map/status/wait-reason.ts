@@ -18,7 +18,7 @@ export interface RunWait {
 }
 
 /** What is known of a run that has not ended. */
-export interface OutlookInput {
+export interface WaitReasonInput {
   readonly jobs: readonly RunJob[];
   readonly hasCoordinator: boolean;
   /** Whether the coordinator has no workers. */
@@ -31,12 +31,12 @@ export interface OutlookInput {
 }
 
 /** @returns undefined while calls can run */
-export function waitOf(facts: OutlookInput): RunWait | undefined {
-  const { jobs, hasCoordinator, obstacle, workedMs } = facts;
+export function waitOf(input: WaitReasonInput): RunWait | undefined {
+  const { jobs, hasCoordinator, obstacle, workedMs } = input;
   const workers = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
   if (workers.some(({ state }) => state === "running")) {
     if (hasCoordinator)
-      return facts.isIdle && obstacle ? obstacleWait(obstacle, facts.nowMs) : undefined;
+      return input.isIdle && obstacle ? obstacleWait(obstacle, input.nowMs) : undefined;
     const advice = "nothing: that takes seconds, or two minutes if the last one fell silent";
     return {
       reason: "coordinator",
@@ -46,7 +46,7 @@ export function waitOf(facts: OutlookInput): RunWait | undefined {
     };
   }
   if (workers.length > 0) return queueWait(workers, workedMs);
-  if (obstacle) return obstacleWait(obstacle, facts.nowMs);
+  if (obstacle) return obstacleWait(obstacle, input.nowMs);
   const advice = "nothing: new jobs are submitted within a minute";
   return {
     reason: "retry",

@@ -1,10 +1,10 @@
 // Sends "questions" (graphs to materialize and shuffles to plan) to the Python process that the scheduler's
 // state machine has chosen, and posts the outcomes back to the state machine as events.
 import { isAcmeError, type WorkerAddress } from "@acme/protocol";
-import type { QuestionOrder, SchedulerEvent } from "../core/index.js";
+import type { PythonRequestOrder, SchedulerEvent } from "../core/index.js";
 import type { PythonSide } from "./python-side.js";
 
-export class Questions {
+export class PythonRequests {
   readonly #python: PythonSide | undefined;
   readonly #post: (event: SchedulerEvent) => void;
   readonly #open = new Map<number, AbortController>();
@@ -14,20 +14,20 @@ export class Questions {
     this.#post = post;
   }
 
-  async carryOut(order: QuestionOrder): Promise<void> {
+  async carryOut(order: PythonRequestOrder): Promise<void> {
     const controller = new AbortController();
-    const { questionId } = order;
-    this.#open.set(questionId, controller);
+    const { pythonRequestId } = order;
+    this.#open.set(pythonRequestId, controller);
     const event = await this.#answer(order, controller.signal);
     if (controller.signal.aborted) return;
-    this.#open.delete(questionId);
+    this.#open.delete(pythonRequestId);
     this.#post(event);
   }
 
   /** Cancels a question whose answer is no longer needed. */
-  abandon(questionId: number): void {
-    this.#open.get(questionId)?.abort();
-    this.#open.delete(questionId);
+  abandon(pythonRequestId: number): void {
+    this.#open.get(pythonRequestId)?.abort();
+    this.#open.delete(pythonRequestId);
   }
 
   async askHelper(): Promise<void> {
@@ -41,32 +41,32 @@ export class Questions {
   }
 
   close(): void {
-    for (const questionId of [...this.#open.keys()]) this.abandon(questionId);
+    for (const pythonRequestId of [...this.#open.keys()]) this.abandon(pythonRequestId);
   }
 
-  async #answer(order: QuestionOrder, signal: AbortSignal): Promise<SchedulerEvent> {
-    const { questionId, at, task, isWhole } = order;
+  async #answer(order: PythonRequestOrder, signal: AbortSignal): Promise<SchedulerEvent> {
+    const { pythonRequestId, at, task, isWhole } = order;
     const python = this.#python;
     if (python === undefined)
-      return failed(questionId, "this scheduler was started without Python");
+      return failed(pythonRequestId, "this scheduler was started without Python");
     try {
       if (task.type === "unfold") {
         const messages = [task.message, ...task.behind];
         const [graph, ...behind] = await python.unfold({ messages, at, isWhole }, signal);
-        if (graph === undefined) return { type: "question-lacks", questionId };
-        return { type: "materialized", questionId, graph, behind };
+        if (graph === undefined) return { type: "question-lacks", pythonRequestId };
+        return { type: "materialized", pythonRequestId, graph, behind };
       }
       const layout = await python.layOut(task.plan, at as WorkerAddress, signal);
-      return { type: "shuffle-planned", questionId, layout };
+      return { type: "shuffle-planned", pythonRequestId, layout };
     } catch (error) {
       if (!isAcmeError(error) && !signal.aborted) throw error;
-      return failed(questionId, String((error as Error).message));
+      return failed(pythonRequestId, String((error as Error).message));
     }
   }
 }
 
-const failed = (questionId: number, message: string): SchedulerEvent => ({
+const failed = (pythonRequestId: number, message: string): SchedulerEvent => ({
   type: "question-failed",
-  questionId,
+  pythonRequestId,
   message,
 });
