@@ -135,6 +135,8 @@ export {
   type MapFailure,
   type MapFields,
   type MapJobOptions,
+  /** @deprecated Use `MapJobOptions`. */
+  type MapJobOptions as JobWish,
   type MapOptions,
   type MapProgress,
   type MapReport,

@@ -31,6 +31,8 @@ export { runCommand } from "./command/run-command.js";
 export { give } from "./command/start-program.js";
 export {
   type BuiltinValues,
+  /** @deprecated Use `BuiltinValues`. */
+  type BuiltinValues as CallFacts,
   fillText,
   fillWords,
   inputsNeeded,

@@ -260,7 +260,13 @@ export { readBatchScript } from "./parallel-map/rerun/batch-script-files.js";
 export type { ScriptText } from "./parallel-map/rerun/mentioned-files.js";
 export { whyScriptIsUnobserved } from "./parallel-map/rerun/observation.js";
 export type { WaitingSubmission } from "./parallel-map/status/waiting-submissions.js";
-export type { CallNeeds, MapJobOptions, ProvideOptions } from "./provide-options.js";
+export type {
+  CallNeeds,
+  MapJobOptions,
+  /** @deprecated Use `MapJobOptions`. */
+  MapJobOptions as JobWish,
+  ProvideOptions,
+} from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";

@@ -1,7 +1,12 @@
 // The public API of this package.
 export type { LogRecord } from "@acme/runtime";
 export { type Cluster, warnInTask } from "./cluster.js";
-export { type DisplayInfo, displayAs } from "./display.js";
+export {
+  type DisplayInfo,
+  /** @deprecated Use `DisplayInfo`. */
+  type DisplayInfo as Looks,
+  displayAs,
+} from "./display.js";
 
 export { LocalCluster, type LocalClusterOptions } from "./local-cluster.js";
 export type { PythonWorkersOptions } from "./local-shape.js";

@@ -8,6 +8,8 @@ import { credentialLimits } from "./limits.js";
 export {
   checkCertificates,
   commandLineOrigin,
+  /** @deprecated Use `commandLineOrigin`. */
+  commandLineOrigin as givenFor,
   inFolder,
   validityOf,
 } from "./check-certificates.js";

@@ -137,6 +137,8 @@ export type {
   DependencyRows,
   PlacedShuffle,
   ProgressRequest,
+  /** @deprecated Use `ProgressRequest`. */
+  ProgressRequest as ProgressWish,
   SpecSlab,
   SpreadPlugin,
   UnfoldedGraph,

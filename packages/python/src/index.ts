@@ -3,6 +3,8 @@
 export type {
   PlacedShuffle,
   ProgressRequest,
+  /** @deprecated Use `ProgressRequest`. */
+  ProgressRequest as ProgressWish,
   SpecSlab,
   UnfoldedGraph,
   UnplacedShuffle,
@@ -19,7 +21,11 @@ export {
   type FoldedGraph,
   firstAnswers,
   type MaterializeRequest,
+  /** @deprecated Use `MaterializeRequest`. */
+  type MaterializeRequest as UnfoldQuestion,
   materializeRequest,
+  /** @deprecated Use `materializeRequest`. */
+  materializeRequest as unfoldQuestion,
   runFields,
   thinGraph,
   unfoldRequest,
@@ -70,6 +76,8 @@ export {
 } from "./python-programs.js";
 export {
   progressRequestOf,
+  /** @deprecated Use `progressRequestOf`. */
+  progressRequestOf as progressWish,
   schedulerPickles,
   uploadedFile,
 } from "./scheduler-pickles.js";

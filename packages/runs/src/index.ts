@@ -16,7 +16,13 @@ export { type ContainerContent, EarlyGroups } from "./container/container-result
 export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
-export { type FileGroup, type FileStates, folderListing } from "./core/file-states.js";
+export {
+  type FileGroup,
+  type FileStates,
+  /** @deprecated Use `FileStates`. */
+  type FileStates as FileFacts,
+  folderListing,
+} from "./core/file-states.js";
 export {
   type FileStamp,
   type FileVersion,
@@ -40,7 +46,14 @@ export {
 } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
 export { firstOf, numberedCalls, planText, reasonTexts, updateText } from "./core/plan-text.js";
-export type { CallsName, DesiredState, Plan, ResultInfo } from "./core/plan-types.js";
+export type {
+  CallsName,
+  DesiredState,
+  Plan,
+  ResultInfo,
+  /** @deprecated Use `ResultInfo`. */
+  ResultInfo as ResultFacts,
+} from "./core/plan-types.js";
 export {
   NoResultError,
   NoRunError,
@@ -101,7 +114,14 @@ export {
   type RunTarget,
   type WhichRun,
 } from "./records/find-run.js";
-export { type CallMetadata, entryIn, type FailedEntry, Journal } from "./records/journal.js";
+export {
+  type CallMetadata,
+  /** @deprecated Use `CallMetadata`. */
+  type CallMetadata as CallFacts,
+  entryIn,
+  type FailedEntry,
+  Journal,
+} from "./records/journal.js";
 export {
   isOlderRevision,
   isOlderRun,
@@ -127,6 +147,8 @@ export {
   gitStateOf,
   provenanceAttributes,
   type SessionLocation,
+  /** @deprecated Use `SessionLocation`. */
+  type SessionLocation as SessionFacts,
   type SessionStart,
   sessionStart,
   sessionsIn,

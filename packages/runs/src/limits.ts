@@ -92,6 +92,8 @@ export const packLimits = Object.freeze({
   errorFiles: 100,
   /** A map that may create more files than this says so, and recommends packs. */
   fileCountWarning: 50_000,
+  /** @deprecated Use `fileCountWarning`. */
+  filesTold: 50_000,
 });
 
 /** Limits for the fields of returned objects in the container and the table. */
