@@ -4,7 +4,7 @@
 >>> with joblib.parallel_config(backend="acme", output_dir="search"):  # doctest: +SKIP
 ...     GridSearchCV(model, grid, n_jobs=-1).fit(X, y)
 
-``docs/guide/joblib.md`` describes it.
+``docs/guide/from-joblib.md`` describes it.
 """
 
 from __future__ import annotations
