@@ -3,7 +3,7 @@
 // table repeats one row of that page for each kind of use. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { factIn, repository } from "#e2e/harness/circumstances.js";
+import { fieldIn, repository } from "#e2e/harness/circumstances.js";
 import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
 import { type Bar, ratioChart } from "./chart.js";
 import { gridSearchFigures, joblibSuite } from "./joblib-section.js";
@@ -124,7 +124,7 @@ function readmeParagraphs(): string[] {
     ),
   );
   const machines = new Set(
-    kindsOfUse.flatMap(([, workload]) => factIn(sections.get(workload) ?? "", "machine")),
+    kindsOfUse.flatMap(([, workload]) => fieldIn(sections.get(workload) ?? "", "machine")),
   );
   return [tableOf(rowsOf(sections, kindsOfUse)), `Measured on ${[...machines].join(" and on ")}.`];
 }
